@@ -74,8 +74,10 @@ extension ExitCause {
 
     /// The words with which a program in Go gave up: the stacks of all its threads follow them.
     private static func panics<Log: StringProtocol>(in log: Log) -> [Log.SubSequence] {
-        log.split(whereSeparator: \.isNewline)
-            .filter { $0.hasPrefix("panic: ") || $0.hasPrefix("fatal error: ") }
+        // From 3.5 on only the line of etcd's own logger has the cause.
+        let beginnings = [#"{"level":"panic""#, "panic: ", "fatal error: "]
+        return log.split(whereSeparator: \.isNewline)
+            .filter { line in beginnings.contains { line.hasPrefix($0) } }
     }
 
     /// What a line of a log says, without the time at which it does: the same cause gives the same
@@ -128,8 +130,20 @@ extension ExitCause {
         (["address already in use", "cannot assign requested address"], { .portInUse($0) }),
         (["no space left on device"], { .noSpace($0) }),
         (["cannot allocate memory", "out of memory"], { .outOfMemory($0) }),
+        (["is corrupt", "corrupted"], { .corruption($0) }),
+        // Records of the log that cannot be read. Those of protobuf do not say what was read.
         (
-            ["crc mismatch", "is corrupt", "corrupted", "invalid database", "wal: slice bounds"],
+            [
+                "crc mismatch", "wal: slice bounds", "wal: max entry size limit exceeded",
+                "etcdmain: proto: ", #""discovery failed","error":"proto: "#,
+            ],
+            { .corruption($0) }
+        ),
+        // A log without its first record, which has the member's id, or without one of its files.
+        (["cannot use none as id", "wal: file not found"], { .corruption($0) }),
+        // A database that is none, or has less than the log was cut for.
+        (
+            ["invalid database", "file size too small", "snap: snapshot file doesn't exist"],
             { .corruption($0) }
         ),
         // What bbolt says of pages that are not as they were written, and etcd of what is on them.

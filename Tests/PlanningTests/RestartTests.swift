@@ -150,6 +150,36 @@ import Testing
         #expect(ExitCause(.code(1), log: line).reason == "DataCorrupt")
     }
 
+    /// What etcd 3.4.23 and 3.5.1 said when their files were removed, cut short or written over.
+    @Test(arguments: [
+        "panic: recovering backend from snapshot error: failed to find database snapshot file "
+            + "(snap: snapshot file doesn't exist)",
+        #"{"level":"panic","msg":"failed to recover v3 backend from snapshot","error":"failed to "#
+            + #"find database snapshot file (snap: snapshot file doesn't exist)"}"#,
+        "panic: cannot open database at d/member/snap/db (file size too small)",
+        #"{"level":"panic","msg":"failed to open database","error":"file size too small"}"#,
+        "panic: cannot use none as id",
+        "2026-11-22 10:15:00.000000 C | etcdserver: open wal error: wal: file not found",
+        "2026-11-22 10:15:00.000000 C | etcdmain: wal: max entry size limit exceeded",
+        "2026-11-22 10:15:00.000000 C | etcdmain: proto: illegal wireType 7",
+        #"{"level":"fatal","msg":"discovery failed","error":"proto: illegal wireType 6"}"#,
+    ])
+    func `rule 15: files that are missing or too short are damage`(line: String) {
+        let stack = line.contains("panic") ? String(repeating: "\nmain.main()", count: 40) : ""
+        #expect(ExitCause(.code(2), log: line + stack).reason == "DataCorrupt")
+    }
+
+    @Test(arguments: [
+        "panic: cannot open database at d/member/snap/db (input/output error)",
+        #"{"level":"fatal","msg":"failed to open WAL","error":"open d/wal: permission denied"}"#,
+        #"{"level":"panic","msg":"failed to recover v3 backend from snapshot","error":"failed to "#
+            + #"find database snapshot file (open d/member/snap: too many open files)"}"#,
+        "fatal error: fault\n[signal SIGBUS: bus error code=0x2 addr=0x7f2244021000 pc=0x8fc635]",
+    ])
+    func `rule 5: files that cannot be read now are no damage`(line: String) {
+        #expect(!ExitCause(.code(2), log: line).saysDataIsLost)
+    }
+
     @Test(arguments: [
         (64, "ConfigurationRefused"), (65, "DataCorrupt"), (66, "StartRefused"),
         (69, "PortInUse"), (74, "DiskFailure"), (75, "DataLocked"), (76, "NoSpace"),

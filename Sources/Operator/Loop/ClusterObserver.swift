@@ -293,7 +293,10 @@ package struct ClusterObserver: Sendable {
         let files = directory.member(member.name)
         return runtime.takeEnded(files.data).map { ended in
             let log = MemberLog(path: files.log, disk: directory.disk)
-            let cause = ended.wasAsked ? .stopped : ExitCause(ended.status, log: log.tail())
+            let cause =
+                ended.wasAsked
+                ? .stopped
+                : ExitCause(ended.status, log: log.tail(), data: files.data, on: directory.disk)
             memories[member.name, default: MemberMemory()].exit(ended, cause)
             if cause.saysDataIsLost { keep("\(cause)", of: member.name) }
             let isExpected = cause == .stopped || member.departure != nil

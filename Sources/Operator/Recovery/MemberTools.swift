@@ -70,9 +70,9 @@ package struct MemberTools: RecoveryTools {
             if revision == nil {
                 let words = MemberLog(path: log, disk: disk).tail()
                 guard words.contains(MemberTools.farewell) else {
-                    let isDamaged = ExitCause(.code(1), log: words).saysDataIsLost
+                    let cause = ExitCause(.code(1), log: words, data: copy.data, on: disk)
                     throw OperatorError(
-                        isDamaged ? .damaged : .process,
+                        cause.saysDataIsLost ? .damaged : .process,
                         "etcd does not serve what the survivor has",
                         at: log
                     )

@@ -20,6 +20,22 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
     }
 
+    @Test(arguments: [0, 3])
+    func `a real etcd whose database is cut short is replaced`(pages: Int) async throws {
+        // Up to its first snapshot it has all that it needs in its log.
+        try await LoadedCluster.each([.v3_4, .v3_5], "settings: { snapshotCount: 100 }") { loaded in
+            try await eventually("it has made snapshots") {
+                fileNames(in: loaded.data(of: "quickstart-1") + "/member/snap").count > 2
+            }
+            try await loaded.behindTheOperatorsBack {
+                try await loaded.end(["quickstart-1"])
+                try StoreFile(loaded, "quickstart-1").cut(to: pages)
+            }
+            try await loaded.waitForEvent("DataDamaged")
+            try await loaded.settle(as: LoadedCluster.names(0, 2, 3))
+        }
+    }
+
     @Test func `a member whose page is damaged while it runs is replaced`() async throws {
         try await LoadedCluster.each(Kind.all) { loaded in
             let store = StoreFile(loaded, "quickstart-2")
@@ -75,6 +91,12 @@ private struct StoreFile {
         kind = loaded.kind
         path =
             loaded.data(of: member) + (kind == .ours ? "/member/store/data.mdb" : "/member/snap/db")
+    }
+
+    func cut(to pages: Int) throws {
+        try Data(try readFile(path).prefix(pages * Self.pageSize)).write(
+            to: URL(fileURLWithPath: path)
+        )
     }
 
     /// Fills the page at the root of all tables with zeros.
