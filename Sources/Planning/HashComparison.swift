@@ -29,11 +29,23 @@ package struct HashComparison: Hashable, Sendable {
     package var revision: Int64
     /// By the member's name; those that gave none are not in it.
     package var answers: [String: Answer]
+    /// Members that have applied all of the log and yet have not come to the revision: they have
+    /// left out writes.
+    package var behind: Set<String>
 
-    package init(at: Duration, revision: Int64, answers: [String: Answer]) {
+    package init(at: Duration, revision: Int64, answers: [String: Answer], behind: Set<String> = [])
+    {
         self.at = at
         self.revision = revision
         self.answers = answers
+        self.behind = behind
+    }
+
+    /// The revision at which to compare: the newest that more than half of these have come to; nil
+    /// of none. At the newest that all have, a member that takes no writes any more holds what the
+    /// others do (etcd-io/etcd#11651).
+    package static func revision(among revisions: [Int64]) -> Int64? {
+        revisions.sorted(by: >).dropFirst(revisions.count / 2).first
     }
 
     /// - Parameter lost: Voters that have no data that could be compared, and will have none.
@@ -42,19 +54,20 @@ package struct HashComparison: Hashable, Sendable {
         let counts = Dictionary(grouping: given) { $0 }.mapValues(\.count)
         if let (right, count) = counts.first(where: { $0.value > voters.count / 2 }) {
             let differing = voters.filter { name in
-                guard let answer = answers[name] else { return false }
+                guard let answer = answers[name] else { return behind.contains(name) }
                 return answer.compactRevision == right.compactRevision && answer.hash != right.hash
             }
             if !differing.isEmpty { return .minority(differing) }
             return count == voters.count ? .agreed : .unknown
         }
-        // Those that can be compared with each other and differ.
+        // Those that can be compared with each other and differ. Who is behind differs from all.
         let histories = Dictionary(grouping: counts) { $0.key.compactRevision }
-            .filter { $0.value.count > 1 }
+            .filter { $0.value.count > 1 || voters.contains(where: behind.contains) }
         var verdict = Verdict.unknown
         for (compactRevision, groups) in histories.sorted(by: { $0.key < $1.key }) {
             let missing = voters.filter { name in
-                !lost.contains(name) && answers[name]?.compactRevision != compactRevision
+                !lost.contains(name) && !behind.contains(name)
+                    && answers[name]?.compactRevision != compactRevision
             }
             let most = groups.map(\.value).max() ?? 0
             guard most + missing.count > voters.count / 2 else { return .split }

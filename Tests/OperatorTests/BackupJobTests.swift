@@ -113,12 +113,14 @@ import Testing
     /// - Parameters:
     ///   - suspect: The alarm CORRUPT names it.
     ///   - other: Its hash is not that of the rest.
+    ///   - behind: It has stopped taking writes.
     ///   - isSealed: Backups are.
     ///   - urls: Of those that are there already.
     private func withMembers(
         _ count: Int,
         suspect: UInt64? = nil,
         other: UInt64? = nil,
+        behind: UInt64? = nil,
         isSealed: Bool = false,
         after urls: [String] = [],
         _ body: (Desk) async throws -> Void
@@ -132,6 +134,7 @@ import Testing
             answers.range.header.memberID = id
             answers.members.header.memberID = id
             answers.status.leader = 1
+            if id == behind { answers.status.header.revision -= 1 }
             answers.snapshot.blob = Data(Self.snapshot)
             answers.hash.hash = id == other ? 2 : 1
             answers.hash.compactRevision = -1
@@ -145,6 +148,7 @@ import Testing
                 count,
                 suspect: suspect,
                 other: other,
+                behind: behind,
                 isSealed: isSealed,
                 after: urls,
                 body
@@ -186,6 +190,14 @@ import Testing
         try await withMembers(2, suspect: 2) { desk in
             let refusal = try await refusal(of: desk)
             #expect(refusal.contains("nobody knows whose data is right"))
+        }
+    }
+
+    @Test func `rule 19: nothing is taken from a member that has left out writes`() async throws {
+        // It would be the one.
+        try await withMembers(3, behind: 3) { desk in
+            let backup = try await desk.job().run(BackupJob.Order())
+            #expect(backup.member == "orders-1")
         }
     }
 

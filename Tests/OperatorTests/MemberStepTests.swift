@@ -447,7 +447,7 @@ import Testing
 
     // MARK: Data
 
-    @Test func `hashes are asked for at the newest revision that all have`() async throws {
+    @Test func `hashes are asked for at the newest revision that most have`() async throws {
         let desk = try Desk()
         desk.members.change { state in
             for index in 0..<2 {
@@ -456,6 +456,7 @@ import Testing
         }
         var seen = desk.seen()
         seen.members[1].probe.revision = 4
+        seen.members[2].probe.revision = 4
         guard case .found(.compared(let comparison)) = try await desk.run(.compareHashes, seen)
         else {
             Issue.record("nothing was compared")
@@ -465,6 +466,29 @@ import Testing
         // Who gives no answer has no voice, and does not end the comparison.
         #expect(comparison.answers.keys.sorted() == ["orders-0", "orders-1"])
         #expect(comparison.verdict(voters: ["orders-0", "orders-1", "orders-2"]) == .unknown)
+    }
+
+    @Test(
+        arguments: [(Int64?, HashComparison.Verdict)](
+            [(9, .agreed), (4, .minority(["orders-1"])), (nil, .unknown)])
+    )
+    func `rule 19: who has left out writes differs, and who is slow does not`(
+        reached: Int64?,
+        verdict: HashComparison.Verdict
+    ) async throws {
+        let desk = try Desk()
+        var seen = desk.seen()
+        for (index, revision) in [Int64(9), 4, 9].enumerated() {
+            seen.members[index].probe.revision = revision
+            desk.members.change { $0.hashes[desk.url(index)] = .init(hash: 7, compactRevision: 1) }
+        }
+        desk.members.change { $0.revisions[desk.url(1)] = reached }
+        guard case .found(.compared(let comparison)) = try await desk.run(.compareHashes, seen)
+        else {
+            Issue.record("nothing was compared")
+            return
+        }
+        #expect(comparison.verdict(voters: ["orders-0", "orders-1", "orders-2"]) == verdict)
     }
 
     @Test func `history is dropped up to a revision of this cluster`() async throws {

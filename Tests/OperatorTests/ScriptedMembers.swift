@@ -14,6 +14,8 @@ final class ScriptedMembers: Members {
         /// Verbs of which the request is carried out although it fails.
         var isDoneAnyway: Set<String> = []
         var hashes: [String: HashComparison.Answer] = [:]
+        /// What members have come to when they have applied everything.
+        var revisions: [String: Int64] = [:]
         /// What looking at a URL gives.
         var look: @Sendable (String, MemberList) -> MemberLook = { _, _ in
             MemberLook(probe: Probe(.unknown))
@@ -103,6 +105,13 @@ final class ScriptedMembers: Members {
             throw MemberError(.refused, "required revision has been compacted")
         }
         return answer
+    }
+
+    func currentRevision(of url: String) async throws(MemberError) -> Int64 {
+        guard let revision = state.withLock({ $0.revisions[url] }) else {
+            throw MemberError(.unclear, "request timed out")
+        }
+        return revision
     }
 
     func compact(to revision: Int64, through url: String) async throws(MemberError) {

@@ -41,6 +41,8 @@ struct SilentMembers: Members {
         throw Self.silence
     }
 
+    func currentRevision(of url: String) async throws(MemberError) -> Int64 { throw Self.silence }
+
     func compact(to revision: Int64, through url: String) async throws(MemberError) {
         throw Self.silence
     }

@@ -25,6 +25,17 @@ import Testing
         #expect(plan(seen).steps == [.compareHashes])
     }
 
+    @Test func `rule 19: who has left out writes is outvoted only by a majority that agrees`() {
+        func verdict(_ hashes: [UInt32]) -> HashComparison.Verdict {
+            var found = comparison(1, hashes)
+            found.behind = ["orders-2"]
+            return found.verdict(voters: ["orders-0", "orders-1", "orders-2"])
+        }
+        #expect(verdict([7, 7, 0]) == .minority(["orders-2"]))
+        #expect(verdict([7, 0, 0]) == .undecided(["orders-1"]))
+        #expect(verdict([7, 8, 0]) == .split)
+    }
+
     @Test func `rule 19: without a majority nothing is touched`() {
         var seen = Orders.healthy()
         seen.spec.replicas = 5

@@ -37,7 +37,14 @@ struct BackupSource: Sendable {
             )
         }
         let followers = serving.filter { $0.1.probe.leaderID != $0.1.probe.memberID }
-        guard let (voter, look) = followers.last ?? serving.first else {
+        let newest = HashComparison.revision(among: serving.compactMap(\.1.probe.revision)) ?? 0
+        var chosen: (ClusterRecord.Member, MemberLook)?
+        for (voter, look) in followers.reversed() + serving where chosen == nil {
+            // All others would confirm the copy of one that has stopped taking writes.
+            let isBehind = try? await members.isBehind(newest, at: voter.clientURL, look.probe)
+            if isBehind == false { chosen = (voter, look) }
+        }
+        guard let (voter, look) = chosen else {
             throw OperatorError(.member, "no member of \(record.cluster) serves")
         }
         return BackupSource(

@@ -193,23 +193,25 @@ extension Executor {
         return .changed(from: now.list.summary, to: "\(entry.id) votes")
     }
 
-    /// The data of all voters at the newest revision that each of them has.
+    /// The data of all voters at the newest revision that most of them have.
     func compareHashes(
         _ record: ClusterRecord,
         _ seen: Observation
     ) async throws(MemberError) -> Outcome {
-        let serving = record.members.filter { member in
-            seen.serving.contains { $0.name == member.name && !$0.probe.isLearner }
-        }
-        let revision = serving.compactMap { seen.member($0.name)?.probe.revision }.min() ?? 0
-        guard revision > 0 else { throw MemberError(.notYet, "no member has told its revision") }
+        let voters = seen.serving.filter { !$0.probe.isLearner }
+        guard let revision = HashComparison.revision(among: voters.compactMap(\.probe.revision)),
+            revision > 0
+        else { throw MemberError(.notYet, "no member has told its revision") }
         var answers: [String: HashComparison.Answer] = [:]
-        for member in serving {
+        var behind: Set<String> = []
+        for voter in voters {
+            guard let url = record.member(voter.name)?.clientURL else { continue }
             do throws(MemberError) {
-                answers[member.name] = try await members.hash(
-                    at: revision,
-                    of: member.clientURL
-                )
+                if try await members.isBehind(revision, at: url, voter.probe) {
+                    behind.insert(voter.name)
+                } else {
+                    answers[voter.name] = try await members.hash(at: revision, of: url)
+                }
             } catch {
                 // Who gives no answer has no voice in the comparison.
                 continue
@@ -219,7 +221,8 @@ extension Executor {
             answers[id] = try? await members.hash(at: revision, of: url, isStranger: true)
         }
         let now = clocks.monotonicNow()
-        return .found(.compared(HashComparison(at: now, revision: revision, answers: answers)))
+        let found = HashComparison(at: now, revision: revision, answers: answers, behind: behind)
+        return .found(.compared(found))
     }
 
     func compact(

@@ -143,6 +143,16 @@ package final class EtcdMembers: Members {
         }
     }
 
+    package func currentRevision(of url: String) async throws(MemberError) -> Int64 {
+        // A linearizable read would do, but the alarm CORRUPT forbids it.
+        try await settle(through: url)
+        do throws(EtcdClientError) {
+            return try await client(url).status().header.revision
+        } catch {
+            throw MemberError(error)
+        }
+    }
+
     package func compact(to revision: Int64, through url: String) async throws(MemberError) {
         var request = CompactionRequest()
         request.revision = revision

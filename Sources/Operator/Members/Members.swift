@@ -31,6 +31,9 @@ package protocol Members: Sendable {
         isStranger: Bool
     ) async throws(MemberError) -> HashComparison.Answer
 
+    /// The revision of a voter once it has applied all that was committed before this call.
+    func currentRevision(of url: String) async throws(MemberError) -> Int64
+
     /// Drops history before a revision, and returns when that is done.
     func compact(to revision: Int64, through url: String) async throws(MemberError)
 
@@ -53,6 +56,18 @@ extension Members {
         of url: String
     ) async throws(MemberError) -> HashComparison.Answer {
         try await hash(at: revision, of: url, isStranger: false)
+    }
+
+    /// Whether a voter has left out writes, and is not merely slow to apply them.
+    ///
+    /// - Parameters:
+    ///   - revision: One that others had before this call.
+    ///   - probe: What it has said of itself last.
+    func isBehind(_ revision: Int64, at url: String, _ probe: Probe) async throws(MemberError)
+        -> Bool
+    {
+        guard probe.revision ?? 0 < revision else { return false }
+        return try await currentRevision(of: url) < revision
     }
 }
 

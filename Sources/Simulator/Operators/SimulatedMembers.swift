@@ -166,6 +166,21 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         return HashComparison.Answer(hash: hash, compactRevision: 0)
     }
 
+    func currentRevision(of url: String) async throws(MemberError) -> Int64 {
+        try await mutate(url, isAside: true) { (leader) throws(MemberError) in
+            try commit(.nothing, leader)
+            let replica = try voter(url)
+            // The request has time for some heartbeats.
+            for _ in 0..<10 where replica.applied < leader.commit && leader.isLeader {
+                world.spread(leader)
+            }
+            guard replica.applied >= leader.commit else {
+                throw MemberError(.unclear, "etcdserver: request timed out")
+            }
+            return replica.story.revision
+        }
+    }
+
     func compact(to revision: Int64, through url: String) async throws(MemberError) {
         // It goes on beside the passes, whatever they decide meanwhile.
         try await mutate(url, isAside: true) { _ throws(MemberError) in world.isCompacted = true }

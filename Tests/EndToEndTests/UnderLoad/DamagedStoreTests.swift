@@ -2,6 +2,7 @@ import EtcdClient
 import EtcdProto
 import Foundation
 import NIOCore
+import NIOPosix
 import SwiftProtobuf
 import TestKit
 import Testing
@@ -63,6 +64,32 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
     }
 
+    /// Nobody writes afterwards: up to its own revision the member holds what the others do.
+    @Test func `rule 19: a member that has left out the last writes is replaced`() async throws {
+        let network = "{ basePort: \(RunningCluster.nextPort()) }"
+        let spec = try LoadedCluster.spec(.v3_4, 3, network, "maintenance: { hashCheck: 10s }")
+        let cluster = try await RunningCluster.start(spec: spec)
+        let endpoint = try cluster.endpoints()[1]
+        let members = "\(cluster.stateDirectory)/clusters/default/quickstart/members"
+        let store = StoreFile(.v3_4, in: members + "/quickstart-0/data")
+        _ = try await cluster.etcdctl("put", "first", "what everybody holds")
+        try await eventually("it is in the store") { try store.holds("what everybody holds") }
+        cluster.controller.signal(SIGSTOP)
+        kill(cluster.members()[0].pid, SIGKILL)
+        try await eventually("the others take a write") {
+            try await cluster.etcdctl(["put", "last", "x"], endpoint: endpoint).status == 0
+        }
+        let client = EtcdClient(endpoint: endpoint, group: MultiThreadedEventLoopGroup.singleton)
+        try store.setConsistentIndex(try await client.status().raftIndex)
+        await client.close()
+        cluster.controller.signal(SIGCONT)
+        try await eventually("another has taken its place", within: .seconds(90)) {
+            cluster.members().map(\.name) == LoadedCluster.names(1, 2, 3)
+        }
+        #expect(try await cluster.operatorCommand("events").output.contains(" DataDiffers "))
+        await cluster.stop()
+    }
+
     @Test func `rule 19: when etcd raises CORRUPT, who differs is replaced and writes go on`()
         async throws
     {
@@ -88,9 +115,12 @@ private struct StoreFile {
     private let kind: Kind
 
     init(_ loaded: LoadedCluster, _ member: String) {
-        kind = loaded.kind
-        path =
-            loaded.data(of: member) + (kind == .ours ? "/member/store/data.mdb" : "/member/snap/db")
+        self.init(loaded.kind, in: loaded.data(of: member))
+    }
+
+    init(_ kind: Kind, in data: String) {
+        self.kind = kind
+        path = data + (kind == .ours ? "/member/store/data.mdb" : "/member/snap/db")
     }
 
     func cut(to pages: Int) throws {
@@ -121,6 +151,16 @@ private struct StoreFile {
 
     func holds(_ text: String) throws -> Bool {
         Data(try readFile(path)).range(of: Data(text.utf8)) != nil
+    }
+
+    /// Has a real etcd take the log for applied up to an index, as etcd-io/etcd#13766 did.
+    func setConsistentIndex(_ index: UInt64) throws {
+        var bytes = try readFile(path)
+        let value = (0..<8).reversed().map { UInt8(truncatingIfNeeded: index >> (8 * $0)) }
+        for key in bytes.ranges(of: Array("consistent_index".utf8)) {
+            bytes.replaceSubrange(key.upperBound..<key.upperBound + 8, with: value)
+        }
+        try Data(bytes).write(to: URL(fileURLWithPath: path))
     }
 
     /// Writes other words over all places where `text` stands, also those of pages not in use.
