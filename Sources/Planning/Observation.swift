@@ -27,6 +27,8 @@ package struct Observation: Hashable, Sendable {
     package var strangerURLs: [String: String] = [:]
     /// Raised alarms, as a member that serves lists them.
     package var alarms: [Alarm]
+    /// When the newest alarm CORRUPT was first seen, on the monotonic clock.
+    package var alarmedAt = Duration.zero
     /// The last comparisons of the members' data, oldest first, at most two.
     package var comparisons: [HashComparison]
     /// When the data was compared last, or the operator began to watch, or a member joined.

@@ -94,8 +94,9 @@ extension Options {
         operators = OperatorOptions.swarm(&generator)
         faults = FaultRates()
         for fault in Fault.ofOperators {
-            // What it leaves behind keeps others from happening.
-            let isOn = generator.chance(fault == .outsideAddition ? 0.15 : 0.35)
+            // What these leave behind keeps others from happening.
+            let isRare = fault == .outsideAddition || fault == .corruptAlarm
+            let isOn = generator.chance(isRare ? 0.15 : 0.35)
             let interval = generator.pick([20_000, 90_000, 400_000])
             if isOn { faults[fault] = interval }
         }

@@ -350,6 +350,20 @@ import Testing
         #expect(told(memory, seen).comparedAt < .zero)
     }
 
+    @Test func `rule 19: an alarm that stands again after it was taken back is a new one`() {
+        var memory = ClusterMemory()
+        func look(at second: Int) -> Duration {
+            var seen = cluster(at: second)
+            seen.alarms = [Alarm(.corrupt, memberID: "0")]
+            memory.take(seen, record)
+            return told(memory, seen).alarmedAt
+        }
+        #expect(look(at: 10) == .seconds(10))
+        #expect(look(at: 12) == .seconds(10))
+        memory.note(.disarmed, at: .seconds(13))
+        #expect(look(at: 14) == .seconds(14))
+    }
+
     @Test func `what was done about space is forgotten with the alarm, not with the answers`() {
         var memory = ClusterMemory()
         var seen = cluster(at: 10)

@@ -14,6 +14,16 @@ import Testing
         #expect(plan(seen).steps == [.disarm(seen.alarms)])
     }
 
+    @Test func `rule 19: what was equal before the alarm does not take it back`() {
+        var seen = Orders.healthy()
+        seen.comparisons = [comparison(9, [7, 7, 7]), comparison(5, [7, 7, 7])]
+        seen.alarms = [Alarm(.corrupt, memberID: "0")]
+        for secondsAgo in [1, 7] {
+            seen.alarmedAt = seen.now.monotonic - .seconds(secondsAgo)
+            #expect(plan(seen).steps == [.compareHashes])
+        }
+    }
+
     @Test func `rule 19: who differs from a majority of all, twice, is replaced`() {
         var seen = Orders.healthy()
         seen.comparisons = [comparison(5, [7, 8, 7])]

@@ -212,6 +212,7 @@ import Testing
         find("a restore brings what was asked for (2)", "bringsLess", in: 100),
         find("what a restore ends is kept (8)", "dropsSafetyBackup", in: 100),
         find("no revision comes again (28)", "reusesRevisions", in: 100),
+        find("CORRUPT stands while its cause does (19)", "trustsOldHashes", in: 100),
         find("convergence", "neverPromotes", in: 20, ignoring: []),
     ]
 

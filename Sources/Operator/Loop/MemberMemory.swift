@@ -159,6 +159,7 @@ package struct ClusterMemory {
     private var leaderlessList: MemberList?
     private var strangerProbes: [String: Probe] = [:]
     private var alarms: [Alarm] = []
+    private var alarmedAt = Duration.zero
     private var defragmentDue: Set<String> = []
     /// Up to when the schedule has been looked at.
     private var scheduledUntil: Timestamp?
@@ -226,6 +227,8 @@ package struct ClusterMemory {
         memberList = seen.memberList
         leaderlessList = seen.leaderlessList
         strangerProbes = seen.strangerProbes
+        let isNew = seen.alarms.contains { $0.kind == .corrupt && !alarms.contains($0) }
+        if isNew { alarmedAt = now }
         alarms = seen.alarms
         revision = max(revision, seen.serving.compactMap(\.probe.revision).max() ?? 0)
         comparedAt = comparedAt ?? now
@@ -270,6 +273,7 @@ package struct ClusterMemory {
 
     package func tell(_ seen: inout Observation) {
         seen.defragmentDue = defragmentDue
+        seen.alarmedAt = alarmedAt
         seen.comparisons = comparisons
         seen.comparedAt = comparedAt ?? seen.now.monotonic
         seen.spaceWork = spaceWork
@@ -293,6 +297,7 @@ package struct ClusterMemory {
         case .disarmed:
             // Another alarm may be raised before anybody sees that there is none.
             spaceWork = SpaceWork()
+            alarms = []
         case .admitted:
             // Whether a new member has got everything is asked soon.
             comparedAt = .zero - .seconds(86_400)

@@ -12,7 +12,9 @@ func corrupt(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     let voters = list.entries.filter { !$0.isLearner }.map { entry in
         record.members.first { $0.id == entry.id }?.name ?? entry.id
     }
-    let last = seen.comparisons.last
+    // What was equal before an alarm need not be so any more.
+    let comparisons = seen.comparisons.filter { alarms.isEmpty || $0.at >= seen.alarmedAt }
+    let last = comparisons.last
     let lost = Set(findings.losses.keys)
     let verdict = last?.verdict(voters: voters, lost: lost) ?? .unknown
     guard !alarms.isEmpty || verdict.isBad else { return nil }
@@ -23,10 +25,10 @@ func corrupt(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             .recovering
         )
     }
-    let verdicts = seen.comparisons.map { $0.verdict(voters: voters, lost: lost) }
+    let verdicts = comparisons.map { $0.verdict(voters: voters, lost: lost) }
     let isConfirmed =
         verdicts.count > 1 && verdicts.allSatisfy { $0 == verdict }
-        && seen.comparisons.allSatisfy { seen.now.monotonic - $0.at < freshness * 2 }
+        && comparisons.allSatisfy { seen.now.monotonic - $0.at < freshness * 2 }
     if !isConfirmed {
         guard seen.now.monotonic - last.at >= apart else {
             return .wait(

@@ -40,6 +40,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     private var isHibernating = false
     /// Who said that it serves when a defragmentation was decided, which is done beside the passes.
     private var saidBefore: Set<String> = []
+    /// Whose data was wrong when the alarm CORRUPT was raised.
+    private var rotten: Set<UInt64> = []
 
     static let loss = "no acknowledged write is lost"
     static let end = "members end with all that was acknowledged"
@@ -61,6 +63,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     static let pause = "a paused cluster is left alone (13)"
     static let unasked = "no cluster is deleted unless somebody asks (10)"
     static let sharing = "one operator for one directory"
+    static let alarm = "CORRUPT stands while its cause does (19)"
     static let convergence = "convergence"
     static let once = "a restore is carried out once (1)"
     static let target = "a restore brings what was asked for (2)"
@@ -108,6 +111,20 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     /// It belongs to the last cluster that there was.
     func isOfNewest(_ replica: Replica) -> Bool { replica.clusterID == clusters.last }
+
+    func raisesCorrupt() {
+        rotten = Set(world.processes.compactMap(\.replica).filter(\.isRotten).map(\.id))
+    }
+
+    /// Where all are wrong alike nobody can tell.
+    func disarmsCorrupt(_ roster: Roster) {
+        let voters = roster.voters.map(\.id)
+        let sound = world.processes.compactMap(\.replica).filter { !$0.isRotten }.map(\.id)
+        guard let wrong = voters.first(where: rotten.contains),
+            voters.contains(where: sound.contains)
+        else { return }
+        report(Self.alarm, "it is taken back, and \(String(wrong, radix: 16)) differs and votes")
+    }
 
     // MARK: - What is ordered
 

@@ -22,6 +22,8 @@ final class OperatorMischief {
     private(set) var settings = DeclaredSettings()
     private(set) var restore: DeclaredRestore?
     private var restores = 0
+    /// Whom the last alarm CORRUPT has named.
+    private var accused: UInt64?
 
     init(_ world: OperatorWorld, _ rates: FaultRates) {
         self.world = world
@@ -166,6 +168,7 @@ final class OperatorMischief {
         case .swap: return swap(&generator)
         case .deletion: return delete(&generator)
         case .restore: return restore(&generator)
+        case .corruptAlarm: return raiseCorrupt(&generator)
         case .fullStore:
             // Something was written, or it would not be full.
             guard let victim = member(&generator), let replica = victim.replica,
@@ -254,6 +257,20 @@ final class OperatorMischief {
         } catch {
             return false
         }
+        return true
+    }
+
+    /// A leader that differs itself names those who are right, and some etcds name the id 0.
+    private func raiseCorrupt(_ generator: inout Generator) -> Bool {
+        guard let leader = world.processes.compactMap(\.active).first(where: \.isLeader),
+            world.confirms(leader), !world.alarms.contains(where: { $0.kind == .corrupt })
+        else { return false }
+        if generator.chance(0.3) { _ = destroy(.rot, &generator) }
+        // The same one again could not be told from one whose end got lost.
+        let id = generator.pick(([0] + leader.roster.voters.map(\.id)).filter { $0 != accused })
+        accused = id
+        world.alarms.append(Alarm(.corrupt, memberID: String(id, radix: 16)))
+        world.checker.raisesCorrupt()
         return true
     }
 

@@ -42,6 +42,8 @@ package enum OperatorMistake: String, Sendable, CaseIterable {
 
     /// Whatever is in the trash goes as soon as space is short.
     case purgesAnything
+    /// The alarm CORRUPT is taken back because the data was equal before it.
+    case trustsOldHashes
 
     // Below the planner.
 
@@ -124,6 +126,7 @@ package enum OperatorMistake: String, Sendable, CaseIterable {
             let plan = Planning.plan(seen)
             guard case .promote? = plan.steps.first else { return plan }
             return act([], again: .seconds(600))
+        case .trustsOldHashes: seen.alarmedAt = .zero
         case .ignoresPause: seen.spec.paused = false
         case .wakesHibernated:
             guard seen.spec.replicas == 0, case .read(let record) = seen.record else { break }

@@ -62,8 +62,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
             replica.isLearner
             ? replica.leader != 0 : world.confirms(replica)
         if isServing != world.lies.contains(process.data) {
-            let isFull = world.alarms.contains { $0.kind == .noSpace }
-            probe = Probe(isFull ? .servingWithAlarm : .serving)
+            probe = Probe(world.alarms.isEmpty ? .serving : .servingWithAlarm)
         }
         probe.clusterID = String(replica.clusterID, radix: 16)
         probe.memberID = String(replica.id, radix: 16)
@@ -204,7 +203,10 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
     }
 
     func disarm(_ alarm: Alarm, through url: String) async throws(MemberError) {
-        try await mutate(url) { _ throws(MemberError) in
+        try await mutate(url) { (leader) throws(MemberError) in
+            if alarm.kind == .corrupt, world.alarms.contains(alarm) {
+                world.checker.disarmsCorrupt(leader.roster)
+            }
             world.alarms.removeAll { $0 == alarm }
         }
     }

@@ -100,6 +100,8 @@ package enum Fault: String, CaseIterable, Sendable {
     case restore
     /// Somebody adds a voter with `etcdctl`, and may never start it.
     case outsideAddition
+    /// The alarm CORRUPT is raised, with or without cause, and names anybody.
+    case corruptAlarm
 
     /// Those of the worlds of members.
     package static let ofMembers = allCases.filter { !$0.isOfOperators }
@@ -115,7 +117,7 @@ package enum Fault: String, CaseIterable, Sendable {
             .memberKill, .memberStop, .wipe, .damage, .rot, .lostMount, .unreadable, .fullVolume,
             .operatorCutOff, .memberCutOff, .wrongHealth, .lostAnswer, .slowAnswer, .clockJump,
             .ghost, .strangerPort, .outsideRemoval, .edit, .order, .fullStore, .swap, .deletion,
-            .settings, .restore, .outsideAddition:
+            .settings, .restore, .outsideAddition, .corruptAlarm:
             true
         }
     }
