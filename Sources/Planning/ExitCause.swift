@@ -39,19 +39,27 @@ extension ExitCause {
     package init(_ status: ExitStatus, log: some StringProtocol) {
         switch status {
         case .code(0): self = .clean
-        case .signal(let number): self = .signal(number)
+        case .signal(let number):
+            // SIGILL and SIGTRAP are how a program in Swift gives up. The code is the shell's.
+            let trap = log.split(whereSeparator: \.isNewline).last { $0.contains("Fatal error: ") }
+            if let trap, [4, 5].contains(number) {
+                self = .failed(code: 128 + number, lastWords: ExitCause.words(of: trap))
+            } else {
+                self = .signal(number)
+            }
         case .unseen:
             // Perhaps it was killed: its last words are told, and nothing follows from them.
             let last = log.split(whereSeparator: \.isNewline).last.map { String($0) } ?? ""
             self = .unseen(lastWords: ExitCause.isRoutine(last) ? "" : ExitCause.words(of: last))
         case .code(let code):
             let lines = log.split(whereSeparator: \.isNewline).suffix(20).reversed()
-            let lastWords = lines.first.map { ExitCause.words(of: $0) } ?? ""
+            let panics = ExitCause.panics(in: log)
+            let lastWords = (panics.first ?? lines.first).map { ExitCause.words(of: $0) } ?? ""
             if let known = ExitCause.codes[code] {
                 self = known(lastWords)
                 return
             }
-            for line in lines + ExitCause.panics(in: log) {
+            for line in lines + panics {
                 let text = line.lowercased()
                 if let known = ExitCause.marks.first(where: { $0.0.contains(where: text.contains) })
                 {

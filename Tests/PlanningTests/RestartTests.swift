@@ -138,7 +138,15 @@ import Testing
         let log = "fatal error: fault\n\(panic)\n\n" + stacks.joined(separator: "\n\n")
         #expect(ExitCause(.code(2), log: log) == .corruption(panic))
         let bug = "panic: runtime error: index out of range\n" + stacks.joined(separator: "\n\n")
-        #expect(ExitCause(.code(2), log: bug).reason == "Failing")
+        let words = "panic: runtime error: index out of range"
+        #expect(ExitCause(.code(2), log: bug) == .failed(code: 2, lastWords: words))
+    }
+
+    @Test func `a broken invariant is told, and says nothing about the data`() {
+        let words = "Raft/RaftLog.swift:9: Fatal error: the queue is corrupt"
+        let log = "\(words)\n\n*** Program crashed ***\n"
+        #expect(ExitCause(.signal(4), log: log) == .failed(code: 132, lastWords: words))
+        #expect(ExitCause(.signal(9), log: log) == .signal(9))
     }
 
     @Test(arguments: [
