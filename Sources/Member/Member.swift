@@ -183,6 +183,13 @@ extension Member {
             )
             return
         }
+        // A heartbeat commits no more than its receiver has acknowledged.
+        if message.kind == .heartbeat, message.commit > raft.lastLogIndex,
+            message.term >= raft.basicStatus.term
+        {
+            output.lostUpTo = message.commit
+            return
+        }
         step(message.asTaken)
     }
 

@@ -1,5 +1,6 @@
 import Keyspace
 import Member
+import Raft
 import Storage
 
 // What errors of the layers below mean for the process.
@@ -38,6 +39,15 @@ extension Fatal {
         case .poisoned, .stopped:
             Fatal(.diskFailure, "\(error)", remedy: "look at the disk, then start again")
         }
+    }
+
+    static func lostEntries(upTo index: LogIndex) -> Fatal {
+        Fatal(
+            .corruption,
+            "this member has acknowledged entry \(index), and its log ends before that: the data "
+                + "directory is an old copy, or the disk has lost what was synced",
+            remedy: "replace this member"
+        )
     }
 
     static func backend(_ error: BackendError) -> Fatal {

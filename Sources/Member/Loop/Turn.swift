@@ -30,6 +30,9 @@ package struct Turn {
     package var becameReady = false
     /// The cluster has removed this member: it goes on for about a second, then the process ends.
     package var removedSelf = false
+    /// The leader was told that the log goes up to this index, and it does not: the files are an
+    /// old copy, or the disk has lost what was synced. The process must end, and send nothing more.
+    package var lostUpTo: LogIndex?
     /// The log begins with a snapshot whose rows are prepared: once all that this turn asks for is
     /// done, the member is of no more use and is to be opened anew from its disks.
     package var mustReopen = false
@@ -43,6 +46,6 @@ package struct Turn {
     package var isEmpty: Bool {
         messages.isEmpty && log == nil && backend == nil && releaseLogBefore == nil
             && !membershipChanged && !leaderChanged && !becameReady && !removedSelf && !hasMore
-            && snapshots.isEmpty && !mustReopen && changes.isEmpty
+            && snapshots.isEmpty && !mustReopen && changes.isEmpty && lostUpTo == nil
     }
 }

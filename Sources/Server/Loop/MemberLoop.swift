@@ -285,6 +285,7 @@ final class MemberLoop {
             let due = isBackendDue && !isCommitting
             if due { isBackendDue = false }
             let turn = member.turn(backendDue: due)
+            if let index = turn.lostUpTo { return fail(.lostEntries(upTo: index)) }
             if !turn.changes.isEmpty { onChanges?(turn.changes) }
             if turn.membershipChanged {
                 transport.update(member.membership)

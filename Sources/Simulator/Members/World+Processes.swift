@@ -173,6 +173,12 @@ extension World {
         let before = member.appliedIndex
         noticeLateness(index)
         let turn = member.turn(backendDue: machine.isBackendDue)
+        if let lost = turn.lostUpTo {
+            stage.report(
+                "no invariant breaks",
+                "\(machine.name) has acknowledged \(lost) and lost it"
+            )
+        }
         machine.isBackendDue = false
         check(member, index, appliedBefore: before)
         report(chronicle.check(turn.changes, of: machine.name))

@@ -33,6 +33,29 @@ extension EndToEndTests {
             }
         }
 
+        @Test func `a member that is put back to an old copy of itself is replaced`() async throws {
+            try await LoadedCluster.each([.ours, .v3_4]) { loaded in
+                let data = loaded.data(of: "quickstart-1")
+                let endpoint = try loaded.cluster.endpoints()[1]
+                try await loaded.behindTheOperatorsBack {
+                    try await loaded.end(["quickstart-1"])
+                    try FileManager.default.copyItem(atPath: data, toPath: data + ".old")
+                    // Another leads from now on, and remembers what this one acknowledges.
+                    try await loaded.progress()
+                }
+                try await eventually("it has caught up") {
+                    try await loaded.cluster.etcdctl(["get", "any"], endpoint: endpoint).status == 0
+                }
+                try await loaded.behindTheOperatorsBack {
+                    try await loaded.end(["quickstart-1"])
+                    try FileManager.default.removeItem(atPath: data)
+                    try FileManager.default.moveItem(atPath: data + ".old", toPath: data)
+                }
+                try await loaded.waitForEvent("DataDamaged")
+                try await loaded.settle(as: LoadedCluster.names(0, 2, 3))
+            }
+        }
+
         /// Turns bits near the beginning of the oldest log file, where there are whole records.
         private static func corrupt(_ folder: String) throws {
             let name = try #require(fileNames(in: folder).filter { $0.hasSuffix(".wal") }.min())
