@@ -195,6 +195,12 @@ extension RunningMembers {
                 #expect(error?.what.contains("the data differ") == true)
                 // Nothing of it is left open.
                 try await cluster.start(2)
+                // One that is right does not start beside it either, and does not blame its data.
+                await cluster.stop(0)
+                let refusal = await #expect(throws: Fatal.self) {
+                    try await cluster.start(0, extra: check)
+                }
+                #expect(refusal?.code == .failure)
             }
         }
 

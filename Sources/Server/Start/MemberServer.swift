@@ -142,13 +142,18 @@ package final class MemberServer: Sendable {
             assembly.value.monitor.differingPeers()
         }.get()
         guard let other = differing.first else { return }
+        let voters = try await plan.eventLoop.submit {
+            assembly.value.loop.member.membership.voters.map(\.id)
+        }.get()
+        // Else it may be the one that is right, and must not be replaced for it (safety rule 19).
+        let isOutvoted = voters.count(where: differing.contains) > voters.count / 2
         let closed = plan.eventLoop.flatSubmit {
             assembly.value.loop.halt()
             return assembly.value.loop.closeFiles()
         }
         _ = try? await closed.get()
         throw Fatal(
-            .corruption,
+            isOutvoted ? .corruption : .failure,
             "found data inconsistency with peers: the data differ from those of "
                 + "\(differing.count) other members, such as \(other) "
                 + "(--experimental-initial-corrupt-check)",
