@@ -117,10 +117,10 @@ extension Observation {
         }
     }
 
-    /// The id of the leader: who says so of itself, else whom the others name; nil when nobody
+    /// The id of the leader: who says so of itself, else whom other voters name; nil when nobody
     /// does.
     package var leaderID: String? {
-        let named = serving.filter { $0.probe.leaderID != nil }
+        let named = serving.filter { $0.probe.leaderID != nil && !$0.probe.isLearner }
         let leader = named.first { $0.probe.leaderID == $0.probe.memberID }
         return (leader ?? named.first)?.probe.leaderID
     }

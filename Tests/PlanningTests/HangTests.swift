@@ -108,6 +108,16 @@ import Testing
         }
     }
 
+    /// So is every cluster for a while that was restored or built anew.
+    @Test func `rule 16: the only voter hangs and is ended, though its learner still names it`() {
+        var seen = Orders.voters(1, learner: true).hanging(0, for: .seconds(60)).with(0) {
+            $0.silentSince = $0.failingSince
+        }
+        seen.memberList = nil
+        #expect(plan(seen).steps == [.restart(member: "orders-0")])
+        #expect(seen.leaderID == nil)
+    }
+
     /// `simulate --world operators --seed 71001079`: with one more there is a quorum, and then the
     /// other can be replaced.
     @Test func `rule 16: who hangs is ended though another has lost its first log`() {

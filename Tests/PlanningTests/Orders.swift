@@ -122,8 +122,10 @@ enum Orders {
                 member.id = "f\(index)"
                 member.launched = true
                 member.hasLog = true
-                member.isVoter = index < count
             }
+        }
+        for (index, member) in record.members.enumerated() {
+            record.update(member.name) { $0.isVoter = index < count }
         }
         var seen = cluster(record)
         seen.spec.replicas = count

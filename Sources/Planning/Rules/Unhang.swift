@@ -62,7 +62,7 @@ func unhang(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     return nil
 }
 
-/// Nobody is seen to serve, so nobody can tell whether a quorum serves without a member. One whose
+/// No voter is seen to serve, so nobody can tell whether a quorum does without a member. One whose
 /// port is within reach and that answers nothing serves nobody, and its restart takes nothing away.
 /// Whoever cannot be reached is left alone. It may have a vote that the record does not know of, or
 /// be needed by those who do not know that it has left.
@@ -71,7 +71,8 @@ private func wake(
     _ seen: Observation,
     _ findings: inout Findings
 ) -> Plan? {
-    guard seen.serving.isEmpty else { return nil }
+    // A learner never campaigns, so it names its last leader whatever has become of that.
+    guard seen.serving.allSatisfy(\.probe.isLearner) else { return nil }
     let silent = seen.members.first { member in
         guard let since = member.silentSince, member.isOwn, !member.isStopping,
             member.hangs(in: seen)

@@ -27,7 +27,8 @@ extension OperatorWorld {
             replica.missed = heard < replica.roster.quorum ? replica.missed + 1 : 0
             if replica.missed > 2, replica.isLeader { replica.leader = 0 }
         } else if stage.now - replica.heardAt > Self.patience + stage.generator.below(2_000_000) {
-            replica.leader = 0
+            // Only who campaigns forgets its leader, as in etcd's raft.
+            if !replica.isLearner { replica.leader = 0 }
             campaign(replica)
         }
         guard process.active === replica, let leader = leader(of: replica),

@@ -28,7 +28,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
         run.saidOwn = Set(looks.filter(\.probe.isServing).compactMap(\.probe.memberID))
         world.checker.notices(run.said)
-        run.silent = run.saidOwn.isEmpty ? silent : []
+        run.silent = looks.contains { $0.probe.isServing && !$0.probe.isLearner } ? [] : silent
         let leaders = looks.filter { $0.probe.leaderID == $0.probe.memberID }
         let list = (leaders + looks).lazy.compactMap(\.list).first
         let voters = list?.entries.filter { !$0.isLearner }.compactMap { UInt64($0.id, radix: 16) }
