@@ -156,6 +156,17 @@ import Testing
         #expect(plan(late).steps.map(\.description) == ["halt the roll-out"])
     }
 
+    /// `simulate --world operators --seed 3212`: its disk was chosen by the spec of before.
+    @Test func `rule 15: a joiner on a disk that is not wanted any more halts what it refuses`() {
+        var cluster = Rehearsal(replicas: 1)
+        cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
+        cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
+        for _ in 0..<100 where cluster.seen.members.last?.exits.streak ?? 0 < 3 { cluster.turn() }
+        let seen = cluster.seen.with { $0.rollout?.target.spec.storage.paths = ["/new"] }
+        #expect(seen.known.members.allSatisfy(seen.known.isOutdated))
+        #expect(plan(seen).steps.map(\.description) == ["halt the roll-out"])
+    }
+
     @Test func `a joiner that failed with what was corrected since halts nothing`() {
         var cluster = Rehearsal(replicas: 1)
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }

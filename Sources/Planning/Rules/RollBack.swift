@@ -45,8 +45,11 @@ func haltAtJoiner(
         return nil
     }
     // One that failed with what was rolled out before says nothing about this.
-    for member in record.staying where !member.isVoter && !record.isOutdated(member) {
-        guard let why = seen.member(member.name)?.failureToComeUp(seen, joins: true, isLate: isLate)
+    for member in record.staying where !member.isVoter && !record.isLaunchedOtherwise(member) {
+        // Nor does one on an old disk or address, unless it has said that its flags are at fault.
+        guard let observed = seen.member(member.name),
+            !record.isOutdated(member) || observed.hasRefusedItsLaunch,
+            let why = observed.failureToComeUp(seen, joins: true, isLate: isLate)
         else { continue }
         return .act(
             [.haltRollout(why: "\(member.name), which joins with it, \(why)")],
@@ -91,7 +94,7 @@ extension MemberObservation {
     }
 
     /// It did when it ran last, and has not served since: it runs now only to do so once more.
-    private var hasRefusedItsLaunch: Bool {
+    fileprivate var hasRefusedItsLaunch: Bool {
         switch exits.last?.cause {
         case .configuration, .binaryMissing: !hasServed
         default: false
