@@ -358,6 +358,23 @@ import Testing
         #expect(plan(seen).steps.map(\.description) == ["give up orders-4"])
     }
 
+    /// `simulate --world operators --seed 7370`
+    @Test func `rule 18: who is down leaves before one that has only missed a probe`() {
+        var seen = Orders.voters(5).hanging(4, for: .seconds(1))
+            .ended(1, .stopped).with(1) { $0.directory = .unknown("the disk is not mounted") }
+        seen.spec.replicas = 4
+        #expect(plan(seen).steps.map(\.description) == ["give up orders-1"])
+    }
+
+    @Test func `rule 13: a missed probe is no reason to leave before another is back`() {
+        var seen = Orders.voters(5).hanging(1, for: .seconds(1)).with { record in
+            record.update("orders-4") { $0.departure = Departure(.scaledDown, "", at: t) }
+        }
+        seen.spec.replicas = 4
+        #expect(plan(seen.hanging(4, for: .seconds(1))).steps.isEmpty)
+        #expect(plan(seen.lost(4)).steps == [.remove(id: "f4")])
+    }
+
     @Test func `rule 18: nobody leaves when those who stay would be no quorum`() {
         // Four voters of which three serve: without one of those, two of three.
         var seen = Orders.voters(5).hanging(0, for: .seconds(3)).hanging(1, for: .seconds(3))

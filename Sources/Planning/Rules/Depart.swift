@@ -68,7 +68,7 @@ private func remove(
         return nil
     }
     // One at a time (safety rule 13): whoever is on its way back comes first.
-    let isMissed = seen.member(member.name)?.probe.isServing == true
+    let isMissed = seen.member(member.name)?.probe.isServing == true || seen.mayServe(member)
     if isMissed, seen.isComingBack(exceptFor: member.name) {
         findings.note(
             .underway,

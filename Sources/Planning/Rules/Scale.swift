@@ -41,9 +41,21 @@ private func grow(
     return .act([.enlist], because: why, .recovering)
 }
 
-/// Who does not serve, or holds something else, goes first, then somebody else's members, then
-/// whoever is not launched as is wanted by now, then whoever does not lead, from the highest
-/// ordinal down (safety rule 18).
+/// What a cluster loses with a member, the least first.
+private enum Worth: Comparable {
+    /// It is stopped, hangs, has no vote, or holds something else.
+    case down
+    /// It has failed its last probe, as any member does during an election.
+    case doubtful
+    /// Somebody else runs it.
+    case adopted
+    /// It is not launched as is wanted by now.
+    case outdated
+    case wanted
+}
+
+/// Who is worth least goes first, then whoever does not lead, from the highest ordinal down (safety
+/// rule 18).
 private func shrink(
     _ staying: [ClusterRecord.Member],
     _ electorate: Electorate,
@@ -56,13 +68,16 @@ private func shrink(
         let isHealthy = member.id.map { electorate.healthy.contains($0) } ?? false
         return isHealthy && member.isVoter && findings.losses[member.name] == nil
     }
-    func rank(_ member: ClusterRecord.Member) -> (Int, Int, Int) {
+    func worth(_ member: ClusterRecord.Member) -> Worth {
+        guard isWell(member) else {
+            return seen.mayServe(member) && findings.losses[member.name] == nil ? .doubtful : .down
+        }
+        if member.adopted != nil { return .adopted }
+        return record.isOutdated(member) ? .outdated : .wanted
+    }
+    func rank(_ member: ClusterRecord.Member) -> (Worth, Int, Int) {
         let leads = member.id != nil && seen.leaderID == member.id
-        let isOurs = member.adopted == nil
-        let isOld = record.isOutdated(member)
-        return (
-            !isWell(member) ? 0 : !isOurs ? 1 : isOld ? 2 : 3, leads ? 1 : 0, -member.ordinal
-        )
+        return (worth(member), leads ? 1 : 0, -member.ordinal)
     }
     guard let member = staying.min(by: { rank($0) < rank($1) }) else { return nil }
     guard electorate.canLose(member.id ?? "") else {

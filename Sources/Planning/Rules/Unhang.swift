@@ -149,6 +149,13 @@ extension Observation {
         }
     }
 
+    /// A voter that runs and does not hang, whatever it has answered last: a failed probe is not a
+    /// dead member (safety rule 16).
+    func mayServe(_ voter: ClusterRecord.Member) -> Bool {
+        guard voter.isVoter, let seen = member(voter.name) else { return false }
+        return seen.isRunning && !seen.hangs(in: self)
+    }
+
     /// For messages: `90 s`.
     func seconds(since moment: Duration?) -> String {
         "\((now.monotonic - (moment ?? now.monotonic)).components.seconds) s"
