@@ -60,6 +60,22 @@ import Testing
         #expect(plan(two.lost(1, .damaged("crc mismatch"))).steps.contains(.beginRecovery) == false)
     }
 
+    /// `simulate --world operators --seed 8649`
+    @Test func `rule 5: who was given up just after it got its vote counts`() {
+        var seen = Orders.voters(3, learner: true).lost(2).lost(3).with { record in
+            let departure = Departure(.dataLost, "", at: Orders.now.wall)
+            record.update("orders-3") { $0.departure = departure }
+        }
+        (seen.memberList, seen.quorumLostSince) = (nil, .zero)
+        #expect(!isLost(seen.known, seen))
+        // Two of three would have a leader: they are two of four.
+        for index in 0..<2 {
+            seen = seen.hanging(index, for: .seconds(400))
+                .with(index) { $0.probe = Probe(.noLeader) }
+        }
+        #expect(plan(seen).steps == [.beginRecovery])
+    }
+
     @Test func `rule 5: who was removed counts where those who stay do not know that for sure`() {
         var seen = Orders.voters(4).lost(1).lost(2).with { record in
             record.update("orders-1") {
@@ -246,6 +262,11 @@ import Testing
             }
         }
         #expect(plan(saying(isLearner: false)).steps == [.beginRecovery])
+        let leaving = saying(isLearner: false).with { record in
+            let departure = Departure(.scaledDown, "", at: Orders.now.wall)
+            record.update("orders-1") { $0.departure = departure }
+        }
+        #expect(plan(leaving).steps == [.beginRecovery])
         for unsure in [saying(isLearner: true), saying(isLearner: false, appliedIndex: 0)] {
             #expect(plan(unsure).reason.contains("which was joining, has a copy"))
         }

@@ -138,10 +138,10 @@ package func presumedVoters(
 ) -> [ClusterRecord.Member] {
     // Who joined may have got a vote since; it knows that itself, without any quorum. Before it has
     // got anything from the others an etcd of 3.6 says the same, and has none.
-    let promoted = record.staying.filter { joiner in
-        guard !joiner.isVoter, let id = joiner.id, let seen = seen.member(joiner.name) else {
-            return false
-        }
+    let promoted = record.members.filter { joiner in
+        guard !joiner.isVoter, joiner.departure?.unlistedAt == nil, let id = joiner.id,
+            let seen = seen.member(joiner.name)
+        else { return false }
         return seen.isRunning && seen.probe.memberID == id && !seen.probe.isLearner
             && seen.probe.appliedIndex ?? 0 > 0
     }
@@ -153,9 +153,8 @@ package func presumedVoters(
     guard isShort, !left.isEmpty, record.phase == .bootstrapped else { return known }
     return known
         + record.members.filter { other in
-            let mayVote =
-                other.isVoter
-                ? other.departure?.unlistedAt != nil : other.departure == nil && other.launched
+            // A joiner may have been given up before its vote was written down.
+            let mayVote = other.isVoter ? other.departure?.unlistedAt != nil : other.launched
             return mayVote && seen.member(other.name)?.hasLostData == true
         }
 }
