@@ -84,18 +84,7 @@ extension EndToEndTests {
             async throws
         {
             try await LoadedCluster.each(Kind.all) { loaded in
-                let leader = try #require(try loaded.status()["leader"] as? String)
-                let names = (0..<3).map { "quickstart-\($0)" }
-                let follower = try #require(names.first { $0 != leader })
-                try await loaded.behindTheOperatorsBack {
-                    // From here on whatever is acknowledged is on the leader and the third one.
-                    kill(try loaded.process(of: follower), SIGSTOP)
-                    try await loaded.progress()
-                    try await loaded.end([leader, follower])
-                    for name in [leader, follower] {
-                        try FileManager.default.removeItem(atPath: loaded.data(of: name))
-                    }
-                }
+                try await loaded.destroyLeaderAndFollower()
                 try await loaded.settle(as: (3..<6).map { "quickstart-\($0)" })
             }
         }

@@ -30,6 +30,22 @@ extension LoadedCluster {
         }
     }
 
+    /// Of the first three members one is left, whose log has all that was acknowledged.
+    func destroyLeaderAndFollower() async throws {
+        let leader = try #require(try status()["leader"] as? String)
+        let names = Self.names(0, 1, 2)
+        let follower = try #require(names.first { $0 != leader })
+        try await behindTheOperatorsBack {
+            // From here on whatever is acknowledged is on the leader and the third one.
+            Glibc.kill(try process(of: follower), SIGSTOP)
+            try await progress()
+            try await end([leader, follower])
+            for name in [leader, follower] {
+                try FileManager.default.removeItem(atPath: data(of: name))
+            }
+        }
+    }
+
     /// Waits until these members run as other processes than before.
     func restarted(_ members: [String], since before: [RunningCluster.MemberProcess]) async throws {
         try await eventually("\(members) run again", within: .seconds(60)) {
@@ -56,6 +72,11 @@ extension LoadedCluster {
         try await eventually("\(count) more writes", within: .seconds(60)) {
             self.ledger.count >= least
         }
+        try await replaceOperator()
+    }
+
+    /// The same now.
+    func replaceOperator() async throws {
         cluster.controller.signal(SIGKILL)
         try await cluster.controller.waitForExit()
         try cluster.startController()

@@ -153,7 +153,7 @@ final class LoadedCluster {
         ledger.endpoints = try cluster.endpoints()
     }
 
-    private func memberNames() throws -> [String] {
+    func memberNames() throws -> [String] {
         let members = try status()["members"] as? [[String: Any]] ?? []
         return members.compactMap { $0["name"] as? String }
     }

@@ -34,9 +34,43 @@ extension EndToEndTests.HealingUnderLoadTests {
             try loaded.checkJournal(spoilt: spoilt)
         }
     }
+
+    /// Kills at random moments mostly meet an operator that waits; these follow its record.
+    @Test func `rule 4: a recovery is carried through though its operators keep being killed`()
+        async throws
+    {
+        try await LoadedCluster.each(Kind.all) { loaded in
+            try await loaded.destroyLeaderAndFollower()
+            var record = ""
+            var kills = 0
+            repeat {
+                record = try await loaded.record(otherThan: record)
+                try await loaded.replaceOperator()
+                if record.contains("\"recovery\"") { kills += 1 }
+            } while record.contains("\"recovery\"") || !record.contains("\"quickstart-3\"")
+            #expect(kills > 0, "the recovery went by unseen")
+            try await eventually("the status tells of the new cluster") {
+                try loaded.memberNames().first == "quickstart-3"
+            }
+            let names = try await loaded.settle(with: 3)
+            #expect(names.first == "quickstart-3", "it was built anew once")
+            #expect(loaded.cluster.members().map(\.name) == names, "and nobody else runs")
+            print("\(loaded.kind): \(kills) operators were killed during the recovery")
+        }
+    }
 }
 
 extension LoadedCluster {
+    /// The text of `cluster.json`, as soon as it is another.
+    fileprivate func record(otherThan last: String) async throws -> String {
+        var text = last
+        try await eventually("the record changes", within: .seconds(60)) {
+            text = String(decoding: try readFile("\(folder)/cluster.json"), as: UTF8.self)
+            return text != last
+        }
+        return text
+    }
+
     fileprivate func wipe(_ member: String) throws {
         try FileManager.default.removeItem(atPath: data(of: member))
         try kill(member)
