@@ -42,6 +42,7 @@ let package = Package(
     targets: [
         // Level 0: values in, values out.
         .target(name: "Chance"),
+        .target(name: "Checksum"),
         .target(name: "Raft"),
         .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
         .target(name: "ClusterAPI"),
@@ -60,7 +61,7 @@ let package = Package(
         .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
 
         // Level 1: bytes, frames, decisions.
-        .target(name: "Storage", dependencies: ["Raft"]),
+        .target(name: "Storage", dependencies: ["Raft", "Checksum"]),
         .systemLibrary(
             name: "CNGHTTP2",
             pkgConfig: "libnghttp2",
@@ -68,7 +69,7 @@ let package = Package(
         ),
         .target(name: "GRPC", dependencies: ["CNGHTTP2", nioCore, nioPosix]),
         .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
-        .target(name: "Keyspace", dependencies: ["EtcdProto", "CLMDB", protobuf]),
+        .target(name: "Keyspace", dependencies: ["EtcdProto", "Checksum", "CLMDB", protobuf]),
         .target(name: "Planning", dependencies: ["ClusterAPI"]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
 
@@ -76,7 +77,7 @@ let package = Package(
         .target(
             name: "Member",
             dependencies: [
-                "Raft", "Storage", "Keyspace", "EtcdProto", protobuf, logging, crypto,
+                "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", protobuf, logging, crypto,
             ]
         ),
         .target(
@@ -94,7 +95,7 @@ let package = Package(
         .target(
             name: "Server",
             dependencies: [
-                "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux",
+                "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "Checksum", "CLinux",
                 protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
@@ -102,7 +103,8 @@ let package = Package(
             name: "Operator",
             dependencies: [
                 "Planning", "ClusterAPI", "YAML", "EtcdClient", "EtcdProto", "Storage", "CLinux",
-                "Backup", protobuf, nioCore, nioPosix, nioHTTP1, lifecycle, logging, crypto,
+                "Backup", "Checksum", protobuf, nioCore, nioPosix, nioHTTP1, lifecycle, logging,
+                crypto,
             ]
         ),
         .target(
@@ -137,7 +139,10 @@ let package = Package(
             dependencies: ["ClusterAPI", "YAML", "TestKit"],
             exclude: ["Testdata"]
         ),
-        .testTarget(name: "StorageTests", dependencies: ["Storage", "Raft", "TestKit"]),
+        .testTarget(
+            name: "StorageTests",
+            dependencies: ["Storage", "Raft", "Checksum", "TestKit"]
+        ),
         .testTarget(
             name: "GRPCTests",
             dependencies: ["GRPC", "EtcdClient", "CNGHTTP2", "TestKit", nioCore, nioPosix]
@@ -179,8 +184,8 @@ let package = Package(
             name: "OperatorTests",
             dependencies: [
                 "Operator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft", "GRPC",
-                "EtcdClient", "EtcdProto", "TestKit", "CLinux", logging, nioCore, nioPosix,
-                protobuf,
+                "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", logging, nioCore,
+                nioPosix, protobuf,
             ]
         ),
         .testTarget(

@@ -1,3 +1,5 @@
+import Checksum
+
 /// What is left of a checksum once the keys were looked at: to read and add up all rows. It may
 /// run on any thread, with a view of the backend of its own.
 package struct HashJob: Sendable {
@@ -27,7 +29,7 @@ package struct HashJob: Sendable {
         var counted = CountedRows(compacted, rows.sorted(), deleted.sorted())
         var checksum = CRC32C()
         var last: RecordKey?
-        checksum.add(Array(Bucket.key.rawValue.utf8).span)
+        checksum.update(Array(Bucket.key.rawValue.utf8))
         try scan { key, value in
             guard let row = RecordKey(key) else {
                 fatalError("a row of bucket key has no revision as its key")
@@ -35,16 +37,16 @@ package struct HashJob: Sendable {
             guard row.revision.main <= revision else { return false }
             last = row
             if counted.includes(row) {
-                checksum.add(key)
-                checksum.add(value)
+                checksum.update(key)
+                checksum.update(value)
             }
             return true
         }
         for record in pending.joined() where record.key.revision.main <= revision {
             if let last, record.key <= last { continue }
             guard counted.includes(record.key) else { continue }
-            checksum.add(record.key.bytes.span)
-            checksum.add(record.value.span)
+            checksum.update(record.key.bytes.span)
+            checksum.update(record.value.span)
         }
         return KeyspaceHash(
             hash: checksum.value,

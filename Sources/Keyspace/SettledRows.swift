@@ -1,3 +1,5 @@
+import Checksum
+
 /// The checksum and the number of keys of rows that nobody changes, found without an index of the
 /// keys: by walks over the rows, in memory that hardly grows with them.
 ///
@@ -50,7 +52,7 @@ package struct SettledRows {
         without replaced: RowSet
     ) throws(KeyspaceError) -> UInt32 {
         var checksum = CRC32C()
-        checksum.add(Array(Bucket.key.rawValue.utf8).span)
+        checksum.update(Array(Bucket.key.rawValue.utf8))
         var rows = RecordRows()
         var position = 0
         try view.walk(.key) { key, value throws(KeyspaceError) in
@@ -59,8 +61,8 @@ package struct SettledRows {
                 defer { position += 1 }
                 if row.isTombstone || replaced.contains(position) { return true }
             }
-            checksum.add(key)
-            checksum.add(value)
+            checksum.update(key)
+            checksum.update(value)
             return true
         }
         return checksum.value

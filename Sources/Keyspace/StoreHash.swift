@@ -1,3 +1,5 @@
+import Checksum
+
 /// The checksum that `Maintenance.Hash` answers: over all buckets in the order of their names, of
 /// each its name and then its rows in key order, but for what differs between members that agree:
 /// how far each has come in the log, and the version of the schema.
@@ -9,11 +11,11 @@ package enum StoreHash {
             Array(left.rawValue.utf8).precedes(Array(right.rawValue.utf8))
         }
         for bucket in buckets {
-            checksum.add(Array(bucket.rawValue.utf8).span)
+            checksum.update(Array(bucket.rawValue.utf8))
             try view.scan(bucket, from: []) { key, value in
                 if bucket != .meta || !ignored.contains(where: { $0.span.isEqual(to: key) }) {
-                    checksum.add(key)
-                    checksum.add(value)
+                    checksum.update(key)
+                    checksum.update(value)
                 }
                 return true
             }
@@ -29,8 +31,8 @@ package enum StoreHash {
         var checksum = CRC32C()
         try view.scan(.key, from: []) { key, value in
             guard let row = RecordKey(key), row.revision.main <= revision else { return false }
-            checksum.add(key)
-            checksum.add(value)
+            checksum.update(key)
+            checksum.update(value)
             return true
         }
         return checksum.value

@@ -1,3 +1,4 @@
+import Checksum
 import ClusterAPI
 import Operator
 import Planning

@@ -1,4 +1,4 @@
-import Storage
+import Checksum
 import TestKit
 import Testing
 
@@ -20,7 +20,7 @@ import Testing
         var at = 0
         while at < bytes.count {
             let end = min(bytes.count, at + 1 + generator.below(40))
-            pieces.update(bytes, at..<end)
+            pieces.update(bytes.span.extracting(at..<end))
             at = end
         }
         #expect(pieces.value == naive(bytes))

@@ -1,3 +1,4 @@
+import Checksum
 import Keyspace
 package import Storage
 
@@ -24,12 +25,12 @@ package struct SnapshotStatus: Hashable, Sendable {
         do throws(BoltError) {
             reader = try BoltReader(file)
             for name in reader.bucketNames {
-                checksum.add(Array(name.utf8).span)
+                checksum.update(Array(name.utf8))
                 let isKeys = name == Bucket.key.rawValue
                 let isMeta = name == Bucket.meta.rawValue
                 try reader.forEachRow(of: name) { key, value in
-                    checksum.add(key)
-                    checksum.add(value)
+                    checksum.update(key)
+                    checksum.update(value)
                     rowCount += 1
                     if isKeys, let row = RecordKey(key) { revision = row.revision.main }
                     if isMeta, [UInt8](copying: key) == MetaKey.storageVersion {

@@ -1,3 +1,4 @@
+import Checksum
 import FoundationEssentials
 package import Storage
 

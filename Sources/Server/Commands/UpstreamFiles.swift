@@ -1,3 +1,4 @@
+import Checksum
 import EtcdProto
 import FoundationEssentials
 import Keyspace
@@ -60,7 +61,7 @@ struct UpstreamFiles {
 
     private static func file(_ snapshot: Snapshot) -> [UInt8] {
         let data = snapshot.encoded()
-        var checksum = Storage.CRC32C()
+        var checksum = CRC32C()
         checksum.update(data)
         let file = SnappbSnapshot.with {
             $0.crc = checksum.value

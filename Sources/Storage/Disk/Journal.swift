@@ -1,3 +1,5 @@
+import Checksum
+
 /// A file of lines to which whole lines are added, each durable before `append` returns.
 ///
 /// Every line carries its checksum, `1a2b3c4d text`, so that a line cut off by a crash is known:

@@ -1,3 +1,4 @@
+import Checksum
 import Raft
 
 /// Turns records into frames, collected in one buffer that is used again for every write.

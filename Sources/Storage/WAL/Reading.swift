@@ -1,3 +1,4 @@
+import Checksum
 import Raft
 
 /// What came of reading a log's segments in order.

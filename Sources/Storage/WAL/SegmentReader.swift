@@ -1,3 +1,4 @@
+import Checksum
 import Raft
 
 /// Walks over the frames of one segment, and judges its end.
@@ -89,7 +90,7 @@ struct SegmentReader {
                 throw Damage(reason: "the segment does not begin with a checksum")
             }
             var rolled = crc
-            rolled.update(bytes, record.data)
+            rolled.update(bytes.span.extracting(record.data))
             guard rolled.value == record.crc else {
                 return try judgeTorn(claimed: claimed, "the checksum is wrong")
             }

@@ -1,3 +1,4 @@
+import Checksum
 import Raft
 
 extension WAL {

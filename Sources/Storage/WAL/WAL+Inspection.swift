@@ -1,3 +1,4 @@
+import Checksum
 package import Raft
 
 extension WAL {

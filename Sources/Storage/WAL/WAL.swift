@@ -1,3 +1,4 @@
+import Checksum
 package import Raft
 
 /// The write-ahead log: what a member has promised, in etcd's own file format.

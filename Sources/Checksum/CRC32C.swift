@@ -1,5 +1,5 @@
-/// The Castagnoli checksum as etcd rolls it over its log: the state after some bytes is their
-/// checksum, and feeding more bytes continues it.
+/// The Castagnoli checksum (RFC 3720, appendix B.4), which etcd rolls over its log and answers
+/// `HashKV` with: the state after some bytes is their checksum, and feeding more continues it.
 ///
 /// Sixteen bytes at a time by table look-up ("slicing"), since the processor's own instruction
 /// cannot be reached without C.
@@ -7,20 +7,20 @@ package struct CRC32C: Hashable, Sendable {
     /// The checksum of everything fed so far; 0 of nothing.
     package private(set) var value: UInt32
 
+    /// Goes on from the checksum of what was fed before.
     package init(_ value: UInt32 = 0) {
         self.value = value
     }
 
+    /// Feeds bytes.
     package mutating func update(_ bytes: [UInt8]) {
-        update(bytes, 0..<bytes.count)
+        update(bytes.span)
     }
 
-    package mutating func update(_ bytes: [UInt8], _ range: Range<Int>) {
-        invariant(range.lowerBound >= 0 && range.upperBound <= bytes.count, "range outside bytes")
+    /// Feeds bytes where they lie.
+    package mutating func update(_ bytes: Span<UInt8>) {
         let start = value
-        value = unsafe bytes.withUnsafeBytes { raw in
-            unsafe Self.roll(start, UnsafeRawBufferPointer(rebasing: raw[range]))
-        }
+        value = unsafe bytes.withUnsafeBytes { unsafe Self.roll(start, $0) }
     }
 
     /// Table `k` holds, at `k * 256 + byte`, the checksum of `byte` followed by `k` zero bytes.
