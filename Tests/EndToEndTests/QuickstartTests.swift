@@ -158,6 +158,10 @@ extension EndToEndTests {
             let status = try await cluster.controller.waitForExit()
             #expect(status == 0)
             #expect(cluster.members().isEmpty)
+            let table = try await cluster.operatorCommand("get", "ec").output
+            #expect(table.contains("0/3") && table.contains(" Stopped "), "\(table)")
+            let plan = try await cluster.operatorCommand("plan", "quickstart").output
+            #expect(plan.contains("an operator to start them"), "\(plan)")
             await cluster.stop()
         }
 

@@ -45,6 +45,13 @@ extension ClusterStatus {
         guard readyReplicas * 2 <= members.count else { return }
         set(.quorumHealthy, .false, reason: "NoQuorum", message: message, at: now)
         set(.available, .false, reason: "NotServing", message: message, at: now)
+        // Any other phase says why it would not run under an operator either.
+        let atWork: [Plan.Phase] = [.bootstrapping, .running, .recovering, .scaling, .rollingOut]
+        guard atWork.map(\.rawValue).contains(phase), members.allSatisfy({ $0.health == .stopped })
+        else { return }
+        phase = Plan.Phase.stopped.rawValue
+        set(.progressing, .false, reason: phase, message: "", at: now)
+        plan = PlanStatus(reason: "all members have ended", waitingFor: "an operator to start them")
     }
 
     private mutating func mark(
