@@ -360,7 +360,7 @@ import Testing
         }
         #expect(look(at: 10) == .seconds(10))
         #expect(look(at: 12) == .seconds(10))
-        memory.note(.disarmed, at: .seconds(13))
+        memory.forgetAlarms()
         #expect(look(at: 14) == .seconds(14))
     }
 

@@ -203,6 +203,11 @@ package struct ClusterObserver: Sendable {
         memory.leaders.move(at: clocks.monotonicNow())
     }
 
+    /// Alarms are about to be taken back.
+    mutating func noteDisarming() {
+        memory.forgetAlarms()
+    }
+
     /// A step has changed something that members were asked about.
     mutating func outdate() {
         memory.outdate()

@@ -25,6 +25,7 @@ extension ClusterWorker {
                 return step.end
             }
             if case .moveLeader = step { observer.noteHandover() }
+            if case .disarm = step { observer.noteDisarming() }
             defer { reporter.end(step) }
             // The journal goes to the trash with the rest, so this is written before.
             if step == .discard { reporter.journal(step, reason, result: "begun") }

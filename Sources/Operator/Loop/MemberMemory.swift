@@ -209,6 +209,12 @@ package struct ClusterMemory {
         isCurrent = false
     }
 
+    /// Alarms are about to be taken back. Whichever stands at the next look is a new one, also if
+    /// no answer comes: it may have been raised again before anybody saw that there was none.
+    package mutating func forgetAlarms() {
+        alarms = []
+    }
+
     func recall(_ seen: inout Observation) {
         seen.memberList = memberList
         seen.leaderlessList = leaderlessList
@@ -295,9 +301,7 @@ package struct ClusterMemory {
             spaceWork.defragmented.insert(member)
             defragmentDue.remove(member)
         case .disarmed:
-            // Another alarm may be raised before anybody sees that there is none.
             spaceWork = SpaceWork()
-            alarms = []
         case .admitted:
             // Whether a new member has got everything is asked soon.
             comparedAt = .zero - .seconds(86_400)

@@ -22,8 +22,6 @@ final class OperatorMischief {
     private(set) var settings = DeclaredSettings()
     private(set) var restore: DeclaredRestore?
     private var restores = 0
-    /// Whom the last alarm CORRUPT has named.
-    private var accused: UInt64?
 
     init(_ world: OperatorWorld, _ rates: FaultRates) {
         self.world = world
@@ -266,9 +264,7 @@ final class OperatorMischief {
             world.confirms(leader), !world.alarms.contains(where: { $0.kind == .corrupt })
         else { return false }
         if generator.chance(0.3) { _ = destroy(.rot, &generator) }
-        // The same one again could not be told from one whose end got lost.
-        let id = generator.pick(([0] + leader.roster.voters.map(\.id)).filter { $0 != accused })
-        accused = id
+        let id = generator.pick([0] + leader.roster.voters.map(\.id))
         world.alarms.append(Alarm(.corrupt, memberID: String(id, radix: 16)))
         world.checker.raisesCorrupt()
         return true
