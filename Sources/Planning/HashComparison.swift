@@ -18,6 +18,9 @@ package struct HashComparison: Hashable, Sendable {
         case minority([String])
         /// They differ, and no majority agrees, whatever the others would answer.
         case split
+        /// All is equal as far as they have come, and these, half of the voters or more, have left
+        /// out what another has. They are not outvoted, and neither is that one.
+        case stalled([String])
         /// They differ, and these, which could not be compared, may make a majority.
         case undecided([String])
         /// Too few have answered in a way that can be compared.
@@ -31,14 +34,14 @@ package struct HashComparison: Hashable, Sendable {
     package var answers: [String: Answer]
     /// Members that have applied all of the log and yet have not come to the revision: they have
     /// left out writes.
-    package var behind: Set<String>
+    package var behind: Set<String> = []
+    /// The same of the newest revision that any member has told; it includes `behind`.
+    package var shortOfNewest: Set<String> = []
 
-    package init(at: Duration, revision: Int64, answers: [String: Answer], behind: Set<String> = [])
-    {
+    package init(at: Duration, revision: Int64, answers: [String: Answer]) {
         self.at = at
         self.revision = revision
         self.answers = answers
-        self.behind = behind
     }
 
     /// The revision at which to compare: the newest that more than half of these have come to; nil
@@ -58,6 +61,8 @@ package struct HashComparison: Hashable, Sendable {
                 return answer.compactRevision == right.compactRevision && answer.hash != right.hash
             }
             if !differing.isEmpty { return .minority(differing) }
+            let stalled = voters.filter(shortOfNewest.contains)
+            if stalled.count * 2 >= voters.count { return .stalled(stalled) }
             return count == voters.count ? .agreed : .unknown
         }
         // Those that can be compared with each other and differ. Who is behind differs from all.

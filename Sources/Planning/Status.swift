@@ -49,6 +49,12 @@ extension Observation {
                 "\(names.joined(separator: ", ")) and the others differ \(revision)"
             )
         case .split: (.false, "DataDiverged", "no majority holds the same \(revision)")
+        case .stalled(let names):
+            (
+                .false, "DataDiverged",
+                "what follows revision \(last.revision) is missing from "
+                    + names.joined(separator: ", ")
+            )
         case .undecided:
             (.unknown, "DataUncompared", "voters differ \(revision), and not all were compared")
         case .unknown:

@@ -388,6 +388,29 @@ import Testing
         #expect(comparison.verdict(voters: ["orders-0", "orders-1", "orders-2"]) == verdict)
     }
 
+    @Test(
+        arguments: [(Int64?, HashComparison.Verdict)](
+            [(9, .agreed), (4, .stalled(["orders-0", "orders-1"])), (nil, .agreed)])
+    )
+    func `rule 19: the same where they are the majority`(
+        reached: Int64?,
+        verdict: HashComparison.Verdict
+    ) async throws {
+        let desk = try Desk()
+        var seen = desk.seen()
+        for (index, revision) in [Int64(4), 4, 9].enumerated() {
+            seen.members[index].probe.revision = revision
+            desk.members.change { $0.hashes[desk.url(index)] = .init(hash: 7, compactRevision: 1) }
+            desk.members.change { $0.revisions[desk.url(index)] = reached }
+        }
+        guard case .found(.compared(let comparison)) = try await desk.run(.compareHashes, seen)
+        else {
+            Issue.record("nothing was compared")
+            return
+        }
+        #expect(comparison.verdict(voters: ["orders-0", "orders-1", "orders-2"]) == verdict)
+    }
+
     @Test func `history is dropped up to a revision of this cluster`() async throws {
         let desk = try Desk()
         var seen = desk.seen()

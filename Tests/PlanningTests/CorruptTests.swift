@@ -46,6 +46,24 @@ import Testing
         #expect(verdict([7, 8, 0]) == .split)
     }
 
+    @Test func `rule 19: where most have left out the last writes nobody is outvoted`() {
+        func seen(short: Set<String>) -> Observation {
+            var seen = Orders.healthy()
+            seen.comparisons = [comparison(5, [7, 7, 7]), comparison(1, [7, 7, 7])]
+            for index in 0..<2 { seen.comparisons[index].shortOfNewest = short }
+            return seen
+        }
+        let two = plan(seen(short: ["orders-0", "orders-2"]))
+        #expect(two.steps.isEmpty && two.blockedBy == "DataDiverged")
+        #expect(two.reason.contains("missing from orders-0, orders-2"))
+        // The next comparison is at a revision that the other two have, and tells.
+        #expect(plan(seen(short: ["orders-0"])).blockedBy == nil)
+
+        var pair = comparison(1, [7, 7])
+        pair.shortOfNewest = ["orders-1"]
+        #expect(pair.verdict(voters: ["orders-0", "orders-1"]) == .stalled(["orders-1"]))
+    }
+
     @Test func `rule 19: without a majority nothing is touched`() {
         var seen = Orders.healthy()
         seen.spec.replicas = 5

@@ -41,8 +41,9 @@ struct BackupSource: Sendable {
         var chosen: (ClusterRecord.Member, MemberLook)?
         for (voter, look) in followers.reversed() + serving where chosen == nil {
             // All others would confirm the copy of one that has stopped taking writes.
-            let isBehind = try? await members.isBehind(newest, at: voter.clientURL, look.probe)
-            if isBehind == false { chosen = (voter, look) }
+            let url = voter.clientURL
+            let reached = try? await members.revision(of: url, look.probe, expecting: newest)
+            if let reached, reached >= newest { chosen = (voter, look) }
         }
         guard let (voter, look) = chosen else {
             throw OperatorError(.member, "no member of \(record.cluster) serves")

@@ -199,29 +199,26 @@ extension Executor {
         _ seen: Observation
     ) async throws(MemberError) -> Outcome {
         let voters = seen.serving.filter { !$0.probe.isLearner }
-        guard let revision = HashComparison.revision(among: voters.compactMap(\.probe.revision)),
-            revision > 0
+        let revisions = voters.compactMap(\.probe.revision)
+        guard let revision = HashComparison.revision(among: revisions), revision > 0,
+            let newest = revisions.max()
         else { throw MemberError(.notYet, "no member has told its revision") }
-        var answers: [String: HashComparison.Answer] = [:]
-        var behind: Set<String> = []
+        var found = HashComparison(at: .zero, revision: revision, answers: [:])
         for voter in voters {
             guard let url = record.member(voter.name)?.clientURL else { continue }
-            do throws(MemberError) {
-                if try await members.isBehind(revision, at: url, voter.probe) {
-                    behind.insert(voter.name)
-                } else {
-                    answers[voter.name] = try await members.hash(at: revision, of: url)
-                }
-            } catch {
-                // Who gives no answer has no voice in the comparison.
-                continue
+            // Who gives no answer has no voice in the comparison.
+            let reached = try? await members.revision(of: url, voter.probe, expecting: newest)
+            if let reached, reached < newest { found.shortOfNewest.insert(voter.name) }
+            if let reached, reached < revision {
+                found.behind.insert(voter.name)
+            } else if reached ?? voter.probe.revision ?? 0 >= revision {
+                found.answers[voter.name] = try? await members.hash(at: revision, of: url)
             }
         }
         for (id, url) in seen.strangerURLs where seen.servingStrangers.contains(id) {
-            answers[id] = try? await members.hash(at: revision, of: url, isStranger: true)
+            found.answers[id] = try? await members.hash(at: revision, of: url, isStranger: true)
         }
-        let now = clocks.monotonicNow()
-        let found = HashComparison(at: now, revision: revision, answers: answers, behind: behind)
+        found.at = clocks.monotonicNow()
         return .found(.compared(found))
     }
 

@@ -58,16 +58,19 @@ extension Members {
         try await hash(at: revision, of: url, isStranger: false)
     }
 
-    /// Whether a voter has left out writes, and is not merely slow to apply them.
+    /// How far a voter has come. Less than `expected` only if it has left out writes, and is not
+    /// merely slow to apply them.
     ///
     /// - Parameters:
-    ///   - revision: One that others had before this call.
     ///   - probe: What it has said of itself last.
-    func isBehind(_ revision: Int64, at url: String, _ probe: Probe) async throws(MemberError)
-        -> Bool
-    {
-        guard probe.revision ?? 0 < revision else { return false }
-        return try await currentRevision(of: url) < revision
+    ///   - expected: A revision that another had before this call.
+    func revision(
+        of url: String,
+        _ probe: Probe,
+        expecting expected: Int64
+    ) async throws(MemberError) -> Int64 {
+        let told = probe.revision ?? 0
+        return told >= expected ? told : try await currentRevision(of: url)
     }
 }
 

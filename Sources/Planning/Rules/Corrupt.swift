@@ -73,10 +73,12 @@ func corrupt(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         findings.note(.degraded, "DataUncompared", why)
         findings.undecided = why
         return nil
-    case .split:
+    case .split, .stalled:
+        let what =
+            verdict == .split ? "the members' data differs and no majority agrees" : "\(verdict)"
         let why =
-            "the members' data differs and no majority agrees; nothing is touched. Compare them "
-            + "(`etcdctl endpoint hashkv`) and decide which to keep"
+            "\(what); nothing is touched. Compare them (`etcdctl endpoint hashkv`) and decide "
+            + "which to keep"
         findings.note(.degraded, "DataDiverged", why)
         return .refuse("DataDiverged", because: why)
     }
@@ -97,7 +99,7 @@ extension HashComparison.Verdict {
     /// Somebody holds what others do not.
     var isBad: Bool {
         switch self {
-        case .minority, .split, .undecided: true
+        case .minority, .split, .stalled, .undecided: true
         case .agreed, .unknown: false
         }
     }
@@ -109,6 +111,8 @@ extension HashComparison.Verdict: CustomStringConvertible {
         case .agreed: "all agree"
         case .minority(let names): "\(names.joined(separator: ", ")) differ from the majority"
         case .split: "they differ, without a majority"
+        case .stalled(let names):
+            "the last writes are missing from \(names.joined(separator: ", ")), and not from all"
         case .undecided(let names): "they differ, and \(names.joined(separator: ", ")) may decide"
         case .unknown: "too few could be compared"
         }

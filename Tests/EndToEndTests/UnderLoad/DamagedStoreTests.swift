@@ -90,6 +90,50 @@ extension EndToEndTests.HealingUnderLoadTests {
         await cluster.stop()
     }
 
+    /// At their revision all hold the same, and the one that has everything is in the minority.
+    @Test func `rule 19: where most have left out the last writes, that is told`() async throws {
+        let network = "{ basePort: \(RunningCluster.nextPort()) }"
+        let spec = try LoadedCluster.spec(.v3_4, 3, network, "maintenance: { hashCheck: 10s }")
+        let cluster = try await RunningCluster.start(spec: spec)
+        let members = "\(cluster.stateDirectory)/clusters/default/quickstart/members"
+        let stores = LoadedCluster.names(0, 1).map { StoreFile(.v3_4, in: "\(members)/\($0)/data") }
+        _ = try await cluster.etcdctl("put", "first", "what everybody holds")
+        try await eventually("it is in the stores") {
+            try stores.allSatisfy { try $0.holds("what everybody holds") }
+        }
+        // One copy for both: its last commit may not be over, and the other's be.
+        let before = Data(try readFile(stores[0].path))
+        _ = try await cluster.etcdctl("put", "last", "what one will hold")
+        let endpoint = try cluster.endpoints()[2]
+        // A read waits until its member has applied all that was acknowledged.
+        for each in try cluster.endpoints() {
+            _ = try await cluster.etcdctl("get", "last", endpoint: each)
+        }
+        try await eventually("it is in the stores") {
+            try stores.allSatisfy { try $0.holds("what one will hold") }
+        }
+        let client = EtcdClient(endpoint: endpoint, group: MultiThreadedEventLoopGroup.singleton)
+        let index = try await client.status().raftAppliedIndex
+        await client.close()
+        cluster.controller.signal(SIGSTOP)
+        for member in cluster.members().prefix(2) { kill(member.pid, SIGKILL) }
+        try await eventually("they have ended") { cluster.members().count == 1 }
+        for store in stores {
+            try before.write(to: URL(fileURLWithPath: store.path))
+            try store.setConsistentIndex(index)
+        }
+        cluster.controller.signal(SIGCONT)
+        // Where it never comes to that, the description below says what it has found instead.
+        try? await eventually("the operator refuses to choose", within: .seconds(90)) {
+            let plan = try cluster.status()["plan"] as? [String: Any]
+            return plan?["blockedBy"] as? String == "DataDiverged"
+        }
+        let told = try await cluster.operatorCommand("describe", "ec/quickstart").output
+        #expect(told.contains("missing from quickstart-0, quickstart-1"), "\(told)")
+        #expect(cluster.members().map(\.name) == LoadedCluster.names(0, 1, 2))
+        await cluster.stop()
+    }
+
     @Test func `rule 19: when etcd raises CORRUPT, who differs is replaced and writes go on`()
         async throws
     {
