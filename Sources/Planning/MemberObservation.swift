@@ -2,6 +2,8 @@
 package struct MemberObservation: Hashable, Sendable {
     package var name: String
     package var directory: DirectoryState
+    /// It runs, and beside its log there is no database.
+    package var lacksDatabase = false
     package var process: ProcessState
     package var probe: Probe
     package var exits: ExitHistory
@@ -145,6 +147,13 @@ extension MemberObservation {
         case .running, .adopted: true
         case .none, .foreign: false
         }
+    }
+
+    /// It runs, and its log or its database is not on the disk. One that starts makes its database
+    /// before it answers.
+    package var runsWithoutFiles: Bool {
+        let hasLostDatabase = lacksDatabase && probe.memberID != nil
+        return isRunning && (directory == .gone || directory == .empty || hasLostDatabase)
     }
 
     /// It can be started and stopped.

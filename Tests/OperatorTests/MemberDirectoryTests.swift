@@ -117,6 +117,16 @@ import Testing
         #expect(place.member.state(in: record) == .intact)
     }
 
+    @Test(arguments: ["store/data.mdb", "store.replaced/data.mdb", "snap/db"])
+    func `a database is found where either engine has it`(database: String) throws {
+        let place = try Place(record)
+        defer { place.folder.remove() }
+        try place.write(place.member.data + "/member/wal/0-0.wal")
+        #expect(place.member.lacksDatabase)
+        try place.write("\(place.member.data)/member/\(database)")
+        #expect(!place.member.lacksDatabase)
+    }
+
     @Test func `files without a stamp, or with another's, are foreign and stay unstamped`() throws {
         let place = try Place(record)
         defer { place.folder.remove() }

@@ -135,6 +135,8 @@ final class FakeMembers: Runtime {
         }
         guard isNew else { return 1 }
         do throws(DiskError) {
+            try disk.createDirectory(data + "/member/store")
+            try disk.replace(data + "/member/store/data.mdb", with: [1])
             try disk.createDirectory(data + "/member/wal")
             try disk.replace(data + "/member/wal/0.wal", with: [1])
         } catch {

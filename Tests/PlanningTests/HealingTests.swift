@@ -19,6 +19,16 @@ import Testing
         #expect(plan(two).notes.contains { $0.reason == "DataVanished" })
     }
 
+    @Test func `so is who runs on a database that was deleted, but not one that still makes it`() {
+        var seen = Orders.healthy().with(1) { $0.lacksDatabase = true }.with {
+            $0.members[1].hasLog = true
+        }
+        seen.members[1].withoutFilesSince = seen.now.monotonic - .seconds(60)
+        #expect(plan(seen).steps.map(\.description) == ["give up orders-1"])
+        let starting = plan(seen.with(1) { $0.probe = Probe(.unreachable) })
+        #expect(starting.steps.isEmpty && !starting.notes.contains { $0.reason == "DataVanished" })
+    }
+
     private let t = Orders.now.wall
 
     @Test func `who was removed by hand leaves, though its disk is dead`() {

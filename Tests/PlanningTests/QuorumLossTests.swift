@@ -202,6 +202,18 @@ import Testing
         #expect(plan(seen).reason.contains("backup full-1 with `etcd-operator restore orders`"))
     }
 
+    @Test(arguments: [Probe.Verdict.noLeader, .unreachable])
+    func `who runs on a deleted database is not ended, whatever it answers`(
+        verdict: Probe.Verdict
+    ) {
+        var seen = Orders.healthy().lost(1).lost(2).with(0) { member in
+            member.lacksDatabase = true
+            member.probe = Probe(verdict)
+        }
+        seen.quorumLostSince = .zero
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == "DataVanished")
+    }
+
     @Test func `who runs on deleted files is the last to know them, and is not ended`() {
         var seen = Orders.healthy().lost(1).lost(2).with(0) { member in
             member.directory = .gone

@@ -273,6 +273,7 @@ package struct ClusterObserver: Sendable {
             process: process,
             probe: Probe(isRunning ? .unknown : .exited)
         )
+        found.lacksDatabase = isRunning && found.directory == .intact && files.lacksDatabase
         found.isStopping = runtime.isStopping(files.data)
         found.killedAt = runtime.killedAt(files.data)
         // What vanishes meanwhile is looked at again the next time.

@@ -83,8 +83,7 @@ package struct MemberMemory {
                 failures += 1
             }
         }
-        let hasNone = member.directory == .gone || member.directory == .empty
-        withoutFilesSince = member.isRunning && hasNone ? withoutFilesSince ?? now : nil
+        withoutFilesSince = member.runsWithoutFiles ? withoutFilesSince ?? now : nil
         let reached = (member.probe.appliedIndex ?? 0, member.received ?? 0)
         // Who was added and waits for its first start has had no time to make progress in.
         let hasBegun = member.isRunning || exits.last != nil

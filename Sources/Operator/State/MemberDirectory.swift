@@ -49,6 +49,20 @@ package struct MemberDirectory: Sendable {
         }
     }
 
+    /// Neither engine's database is there. What cannot be read is not missing (safety rule 5).
+    package var lacksDatabase: Bool {
+        // Ours is moved aside before a snapshot takes its place, and may have done that meanwhile.
+        let places = ["store/data.mdb", "snap/db", "store.replaced/data.mdb", "store/data.mdb"]
+        do throws(DiskError) {
+            for place in places where try disk.status("\(data)/member/\(place)") != nil {
+                return false
+            }
+            return true
+        } catch {
+            return false
+        }
+    }
+
     private func isUsed() throws(DiskError) -> Bool {
         try disk.status(data) != nil ? try !disk.list(data).isEmpty : false
     }

@@ -11,11 +11,15 @@ func note(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     }
     guard case .read(let record) = seen.record else { return nil }
     for member in seen.membersWithoutFiles {
+        let what =
+            member.directory == .intact
+            ? "its database is gone: stop whatever deletes files; its log may not be enough to "
+                + "start it again"
+            : "its files are gone: stop whatever deletes them; it is not started again as it is"
         findings.note(
             .degraded,
             "DataVanished",
-            "\(member.name) runs and its files are gone: stop whatever deletes them; it is not "
-                + "started again as it is",
+            "\(member.name) runs and \(what)",
             member: member.name
         )
     }
@@ -41,10 +45,7 @@ extension Observation {
     /// Those that run on with files that were deleted below them: what they hold ends with them.
     var membersWithoutFiles: [MemberObservation] {
         guard case .read(let record) = record else { return [] }
-        return members.filter { member in
-            member.isRunning && record.member(member.name)?.hasLog == true
-                && (member.directory == .gone || member.directory == .empty)
-        }
+        return members.filter { $0.runsWithoutFiles && record.member($0.name)?.hasLog == true }
     }
 }
 

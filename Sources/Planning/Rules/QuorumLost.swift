@@ -34,7 +34,8 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         findings.note(.degraded, "QuorumUnknown", why)
         return .refuse("QuorumUnknown", because: why)
     }
-    if let last = seen.membersWithoutFiles.first {
+    // Also where it has missed a probe, or nobody knows yet whether it only starts.
+    if let last = seen.membersWithoutFiles.first ?? seen.members.first(where: \.lacksDatabase) {
         // A recovery would begin with its end.
         let why =
             "\(what), and \(last.name) has the rest in files that were deleted while it runs: save "

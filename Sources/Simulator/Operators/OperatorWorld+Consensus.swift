@@ -305,6 +305,7 @@ extension OperatorWorld {
             guard try readsData(process) else {
                 return end(process, .code(66), "the data is of another kind")
             }
+            try makeDatabase(data)
             let replica = try Replica(data, on: disk)
             replica.isRotten = try disk.status(data + "/member/rot") != nil
             replica.heardAt = stage.now
@@ -318,6 +319,16 @@ extension OperatorWorld {
         } catch {
             fatalError("unexpected: \(error)")
         }
+    }
+
+    /// Where a member has its database, below its data directory.
+    static let database = "/member/store/data.mdb"
+
+    /// It holds nothing: a simulated member has everything in its log.
+    private func makeDatabase(_ data: String) throws(DiskError) {
+        guard try disk.status(data + Self.database) == nil else { return }
+        try disk.createDirectory(Path.parent(of: data + Self.database))
+        try disk.replace(data + Self.database, with: [])
     }
 
     /// No engine reads the other's data. What a restore has made is of the engine that it is for.

@@ -54,6 +54,14 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
     }
 
+    @Test func `a member whose database is deleted while it runs is replaced`() async throws {
+        try await LoadedCluster.each(Kind.all) { loaded in
+            try FileManager.default.removeItem(atPath: StoreFile(loaded, "quickstart-1").path)
+            try await loaded.waitForEvent("DataVanished")
+            try await loaded.settle(as: LoadedCluster.names(0, 2, 3))
+        }
+    }
+
     @Test func `a member that holds another value than the others is found by its hash`()
         async throws
     {
