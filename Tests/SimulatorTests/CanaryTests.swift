@@ -175,6 +175,7 @@ import Testing
             ignoring: ["a restore is carried out once (1)"]
         ),
         find("no cluster is deleted unless somebody asks (10)", "deletesVanished", in: 40),
+        find("no recovery without the consent that is asked for (5)", "ignoresPolicy", in: 100),
         find("a paused cluster is left alone (13)", "ignoresPause", in: 40),
         find("a cluster of no replicas does not run (14)", "wakesHibernated", in: 40),
         find("one operator for one directory", "sharesDirectory", in: 40),

@@ -27,6 +27,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     /// Data directories of members that the operator has stopped and not started again.
     private var stopped: Set<String> = []
     private var learners = 0
+    /// The next ordinal by the record, and how many members it had planned and lost with its files.
+    private var ordinals = (next: 0, forgotten: 0)
     /// Voters that the operator took away and that do not serve again: how and when, by their ids.
     private var away: [UInt64: (how: String, at: Int)] = [:]
     /// Orders that were given, and the one that was answered as done and not followed by another.
@@ -42,6 +44,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     private var saidBefore: Set<String> = []
     /// Whose data was wrong when the alarm CORRUPT was raised.
     private var rotten: Set<UInt64> = []
+    /// The ids of the clusters whose recovery somebody has agreed to.
+    var agreedRecoveries: Set<String> = []
 
     static let loss = "no acknowledged write is lost"
     static let end = "members end with all that was acknowledged"
@@ -53,6 +57,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     static let needed = "nothing that is needed is put away (12)"
     static let deletion = "no log is ever deleted"
     static let haste = "no recovery while a majority has its data (5)"
+    static let consent = "no recovery without the consent that is asked for (5)"
     static let obedience = "what was ordered down stays down (14)"
     static let repetition = "no step is repeated with effect (17)"
     static let trial = "what one does not come up with no other gets (15)"
@@ -157,6 +162,11 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         isHibernating = seen.spec.replicas == 0 && !adopts
         if plan.phase == .paused { world.stage.count(.passPaused) }
         if plan.phase == .hibernated { world.stage.count(.passHibernated) }
+        if case .read(let record) = seen.record { ordinals.next = record.nextOrdinal }
+        if let next = seen.rebuilt?.nextOrdinal, next < ordinals.next {
+            ordinals = (next, ordinals.forgotten + ordinals.next - next)
+        }
+        if plan.steps.contains(.beginRecovery) { checkConsent() }
         let defragments = plan.steps.contains { if case .defragment = $0 { true } else { false } }
         if defragments { saidBefore = world.run?.said ?? [] }
         guard plan.steps.contains(.latch(.deleted)) else { return }
@@ -181,6 +191,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         successors = [:]
         given = [:]
         learners = 0
+        ordinals = (0, 0)
         victims = [:]
         stopped = []
         away = [:]
@@ -423,6 +434,13 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         return SimulatedSnapshot(reading: bytes).story.store
     }
 
+    private func checkConsent() {
+        guard world.options.asksForConsent, let id = world.record?.clusterID,
+            !agreedRecoveries.contains(id)
+        else { return }
+        report(Self.consent, "cluster \(id) is to be built anew")
+    }
+
     private func checkHaste(_ record: ClusterRecord) {
         let kept = record.voters.compactMap(world.log).count + world.startedVisitors
         let count = record.voters.count + world.visitors.count
@@ -473,7 +491,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     func checkEnd(_ replicas: [Replica], _ record: ClusterRecord) {
         for replica in replicas { check(replica.story, of: replica.data) }
         checkSafetyBackups()
-        let planned = record.nextOrdinal - first
+        let planned = record.nextOrdinal - first + ordinals.forgotten
         let limit = planned + world.removedByOthers
         if learners > limit {
             report(Self.repetition, "\(learners) learners were added for \(planned) planned ones")

@@ -22,14 +22,19 @@ final class OperatorMischief {
     private(set) var settings = DeclaredSettings()
     private(set) var restore: DeclaredRestore?
     private var restores = 0
+    private let onCall: OnCall
 
     init(_ world: OperatorWorld, _ rates: FaultRates) {
         self.world = world
         self.rates = rates
         replicas = world.options.replicas
+        onCall = OnCall(world)
     }
 
-    func start() { schedule.start() }
+    func start() {
+        schedule.start()
+        if world.options.asksForConsent { onCall.answerQuestions { [unowned self] in declare() } }
+    }
 
     private var isStopped: Bool { schedule.isStopped }
 
@@ -61,6 +66,7 @@ final class OperatorMischief {
         world.startOperator()
         orderUp()
         world.dismissVisitors()
+        if rates[.lostStamp] > 0 { onCall.putBackStamps() }
     }
 
     /// An operator that is not there, or not yet, has to be told again; and one that was told
@@ -110,6 +116,13 @@ final class OperatorMischief {
             guard generator.chance(0.6) else { return true }
             return forWhile(1...120, &generator) { victim.isStopped = false }
         case .wipe, .damage, .rot: return destroy(fault, &generator)
+        case .lostStamp: return loseStamp(&generator)
+        case .lostDatabase:
+            // Of more than one the operator only tells.
+            guard let victim = member(&generator), victim.replica != nil,
+                world.withoutDatabase.isEmpty
+            else { return false }
+            return (try? world.disk.remove(victim.data + OperatorWorld.database)) != nil
         case .lostMount:
             world.hiddenFolder = world.membersFolder
             return forWhile(1...200, &generator) { world.hiddenFolder = nil }
@@ -258,6 +271,26 @@ final class OperatorMischief {
         return true
     }
 
+    /// One of the small files goes that tell whose disk and whose data it is.
+    private func loseStamp(_ generator: inout Generator) -> Bool {
+        let folders = world.memberFolders
+        guard !folders.isEmpty, world.record?.phase == .bootstrapped else { return false }
+        let folder = generator.pick(folders)
+        do throws(DiskError) {
+            switch generator.below(3) {
+            case 0: try world.disk.remove(world.membersFolder + "/.sentinel")
+            case 1:
+                let path = folder + "/identity.json"
+                try world.disk.replace(path + OnCall.copySuffix, with: try world.disk.read(path))
+                try world.disk.remove(path)
+            default: try world.disk.remove(folder + "/record.json")
+            }
+        } catch {
+            return false
+        }
+        return true
+    }
+
     /// A leader that differs itself names those who are right, and some etcds name the id 0.
     private func raiseCorrupt(_ generator: inout Generator) -> Bool {
         guard let leader = world.processes.compactMap(\.active).first(where: \.isLeader),
@@ -397,7 +430,8 @@ final class OperatorMischief {
                 deletes: deletes,
                 adopts: !world.guests.isEmpty,
                 settings: settings,
-                restore: restore
+                restore: restore,
+                consent: onCall.consent
             )
         )
     }

@@ -26,6 +26,8 @@ package enum OperatorMistake: String, Sendable, CaseIterable {
 
     /// `spec.paused` is not looked at.
     case ignoresPause
+    /// Nor is `spec.healing.quorumLoss.policy`.
+    case ignoresPolicy
     /// A member of a cluster that hibernates is started.
     case wakesHibernated
     /// A cluster whose spec is gone goes too.
@@ -128,6 +130,7 @@ package enum OperatorMistake: String, Sendable, CaseIterable {
             return act([], again: .seconds(600))
         case .trustsOldHashes: seen.alarmedAt = .zero
         case .ignoresPause: seen.spec.paused = false
+        case .ignoresPolicy: seen.spec.healing.quorumLoss.policy = .automatic
         case .wakesHibernated:
             guard seen.spec.replicas == 0, case .read(let record) = seen.record else { break }
             seen.spec.replicas = record.members.count

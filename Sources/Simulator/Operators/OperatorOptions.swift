@@ -17,6 +17,8 @@ package struct OperatorOptions: Sendable {
     package var slowest = 20_000
     /// Members of a cluster that somebody else has started, and that is taken over; 0: none is.
     package var guests = 0
+    /// `quorumLoss.policy` is `Manual`.
+    package var asksForConsent = false
     /// What is done wrong on purpose.
     package var mistake: OperatorMistake?
 
@@ -33,6 +35,7 @@ package struct OperatorOptions: Sendable {
         // Another generator, so that all else stays as it is.
         var other = generator
         if other.below(8) == 0 { options.guests = other.pick([1, 3]) }
+        options.asksForConsent = other.below(4) == 0
         return options
     }
 
@@ -43,13 +46,15 @@ package struct OperatorOptions: Sendable {
         deletes: Bool = false,
         adopts: Bool = false,
         settings: DeclaredSettings = DeclaredSettings(),
-        restore: DeclaredRestore? = nil
+        restore: DeclaredRestore? = nil,
+        consent: String? = nil
     ) -> String {
         """
         apiVersion: etcd-operator.dev/v1alpha1
         kind: EtcdCluster
         metadata:
           name: world
+          annotations: { \(consent.map { "etcd-operator.dev/recover-cluster: \"\($0)\"" } ?? "") }
         spec:
           replicas: \(replicas)
           paused: \(isPaused)
@@ -62,7 +67,7 @@ package struct OperatorOptions: Sendable {
             replaceAfter: \(replaceAfter)s
             learnerTimeout: \(learnerTimeout)s
             quorumLoss:
-              policy: Automatic
+              policy: \(asksForConsent ? "Manual" : "Automatic")
               after: \(quorumLossAfter)s
           maintenance:
             hashCheck: \(hashCheck)s
@@ -76,6 +81,7 @@ extension OperatorOptions: CustomStringConvertible {
             + " \(replaceAfter) s, learners have \(learnerTimeout) s, a lost quorum"
             + " \(quorumLossAfter) s, hashes every \(hashCheck) s, lag \(lag), answers in"
             + " \(slowest) µs" + (guests > 0 ? ", \(guests) members of somebody else's" : "")
+            + (asksForConsent ? ", recoveries need consent" : "")
             + (mistake.map { ", mistake \($0.rawValue)" } ?? "")
     }
 }

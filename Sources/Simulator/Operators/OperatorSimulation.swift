@@ -118,6 +118,10 @@ final class OperatorSimulation {
             world.status?.phase == "Running"
         else { return "the operator is not at rest" }
         guard world.alarms.isEmpty else { return "an alarm stands" }
+        // The only member has nobody to get its data from.
+        guard world.withoutDatabase.isEmpty || replicas.count == 1 else {
+            return "a member runs without its database"
+        }
         if let restore = mischief.restore, !record.hasRestored(restore.id) {
             return "restore \(restore.id) is not done"
         }
@@ -148,11 +152,15 @@ final class OperatorSimulation {
         case "QuorumLost":
             world.record?.isAdopting == true
                 || world.record?.strangers != nil && world.startedVisitors == 0
+        // The survivor's end would be that of its database.
+        case "DataVanished": !world.withoutDatabase.isEmpty
         // A bit turned where too few were left to say who is right.
         case "DataDiverged": world.rottenCount * 2 >= world.intactVoters
         // It was cut off before anything was written, or acknowledged.
         case "BootstrapRefused":
             world.checker.count == 0 && world.record?.phase ?? .planned < .bootstrapped
+                // Or the record is lost with all copies that knew its members.
+                || options.faults[.lostStamp] > 0 && world.record == nil && world.hasUnknownMember
         default: false
         }
     }

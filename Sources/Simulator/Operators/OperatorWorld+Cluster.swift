@@ -39,6 +39,29 @@ extension OperatorWorld {
             && members.allSatisfy { $0.hasPrefix(".") || "\(membersFolder)/\($0)" == trash }
     }
 
+    /// The directories of members that are not in the trash.
+    var memberFolders: [String] {
+        ((try? disk.list(membersFolder)) ?? []).filter { $0 != "trash" && $0 != ".sentinel" }
+            .sorted().map { "\(membersFolder)/\($0)" }.filter(exists)
+    }
+
+    /// No copy of the record names the member of some directory.
+    var hasUnknownMember: Bool {
+        let copies = memberFolders.compactMap { try? disk.read($0 + "/record.json") }
+        return memberFolders.contains { folder in
+            let name = folder.dropFirst(membersFolder.count + 1).drop { $0 == "." }
+            return !copies.contains { $0.contains(Array("\"\(name)\"".utf8)) }
+        }
+    }
+
+    /// As somebody finds it who sees the whole disk.
+    func exists(_ path: String) -> Bool { (try? disk.status(path)) ?? nil != nil }
+
+    /// Members of the operator's that run on a database that was deleted.
+    var withoutDatabase: [SimulatedProcess] {
+        processes.filter { $0.parent > 0 && $0.replica != nil && !exists($0.data + Self.database) }
+    }
+
     var rottenCount: Int {
         let names = (try? disk.list(membersFolder)) ?? []
         return names.count { name in

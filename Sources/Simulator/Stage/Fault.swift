@@ -102,6 +102,10 @@ package enum Fault: String, CaseIterable, Sendable {
     case outsideAddition
     /// The alarm CORRUPT is raised, with or without cause, and names anybody.
     case corruptAlarm
+    /// The sentinel is lost, or a member's identity, or its copy of the record.
+    case lostStamp
+    /// The database of a running member is deleted.
+    case lostDatabase
 
     /// Those of the worlds of members.
     package static let ofMembers = allCases.filter { !$0.isOfOperators }
@@ -117,7 +121,7 @@ package enum Fault: String, CaseIterable, Sendable {
             .memberKill, .memberStop, .wipe, .damage, .rot, .lostMount, .unreadable, .fullVolume,
             .operatorCutOff, .memberCutOff, .wrongHealth, .lostAnswer, .slowAnswer, .clockJump,
             .ghost, .strangerPort, .outsideRemoval, .edit, .order, .fullStore, .swap, .deletion,
-            .settings, .restore, .outsideAddition, .corruptAlarm:
+            .settings, .restore, .outsideAddition, .corruptAlarm, .lostStamp, .lostDatabase:
             true
         }
     }

@@ -103,6 +103,8 @@ package enum Occasion: String, CaseIterable, Sendable {
     case keptDown
     /// A write was lost with all that knew of it.
     case writeForgiven
+    /// Somebody has agreed to a recovery.
+    case consented
     case stepRestoreBegun
     /// A cluster that goes back to a snapshot has taken the place of the one before.
     case restored
