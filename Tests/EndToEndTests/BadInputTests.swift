@@ -4,7 +4,7 @@ import Testing
 
 /// Mistakes get an answer that says what, where and what to do; nothing is half started.
 extension EndToEndTests {
-    @Suite(.serialized, .timeLimit(.minutes(5)))
+    @Suite(.timeLimit(.minutes(5)))
     struct BadInputTests {
         private func run(_ arguments: [String]) async throws -> Program.Outcome {
             try await Program.run("\(builtPrograms())/etcd-operator", ["run"] + arguments)

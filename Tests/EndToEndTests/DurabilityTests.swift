@@ -13,7 +13,7 @@ extension EndToEndTests {
     /// told is written is there afterwards, and revisions never go back.
     ///
     /// `DURABILITY_ROUNDS=50` sets the number of rounds, `SEED=n` the moments.
-    @Suite(.serialized, .timeLimit(.minutes(30)))
+    @Suite(.timeLimit(.minutes(30)))
     struct DurabilityTests {
         static var rounds: Int {
             environment("DURABILITY_ROUNDS").flatMap(Int.init) ?? 5

@@ -1,9 +1,9 @@
 import TestKit
 import Testing
 
-/// The built programs, driven from outside. One test at a time: they share this machine's ports and
-/// processors.
-@Suite(.serialized, .compactMapIssues(Variant.name)) struct EndToEndTests {}
+/// The built programs, driven from outside. A few tests at a time, each with ports and a
+/// state directory of its own.
+@Suite(Turns(), .compactMapIssues(Variant.name)) struct EndToEndTests {}
 
 /// Plays a scenario with each of `variants` at the same time, as most of it is waiting. Whatever
 /// fails says with which. Those that need what is not installed are left out, and say so.

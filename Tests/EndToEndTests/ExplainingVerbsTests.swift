@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
     /// The verbs that say what is, what happened and what comes next, and those that go on with it.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(5)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(5)))
     struct ExplainingVerbsTests {
         /// A verb that goes on until Ctrl-C.
         private func watch(_ cluster: RunningCluster, _ arguments: String...) throws -> Program {
@@ -325,8 +325,9 @@ extension EndToEndTests {
                 spec: { replicas: 1ENGINE }
                 """
             let engine = ", engine: { type: etcd, etcd: { binary: /no/such/etcd } }"
+            let network = ", network: { basePort: \(RunningCluster.nextPort()) }"
             let good = spec.replacingOccurrences(of: "NAME", with: "one")
-                .replacingOccurrences(of: "ENGINE", with: "")
+                .replacingOccurrences(of: "ENGINE", with: network)
             let bad = spec.replacingOccurrences(of: "NAME", with: "never")
                 .replacingOccurrences(of: "ENGINE", with: engine)
             let cluster = try await RunningCluster.start(spec: "\(good)\n---\n\(bad)\n")

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
     /// Processes die; the cluster heals and nothing acknowledged is lost.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct HealingTests {
         @Test(arguments: 0..<3)
         func `a killed member is back within seconds and catches up, while writes go on`(

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
     /// What a user does with the quickstart, with the real `etcdctl`.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(5)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(5)))
     struct QuickstartTests {
         @Test func `keys are written and read through any member`() async throws {
             let cluster = try await RunningCluster.start()

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
     /// `scale` edits the file that declares a cluster.
-    @Suite(.serialized, .timeLimit(.minutes(5)))
+    @Suite(.timeLimit(.minutes(5)))
     struct ScaleVerbTests {
         private func text(_ cluster: RunningCluster) throws -> String {
             String(decoding: try readFile(cluster.spec), as: UTF8.self)

@@ -3,8 +3,9 @@ import TestKit
 import Testing
 
 extension EndToEndTests {
-    /// Verbs for several clusters, of which some cannot be created or read.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(5)))
+    /// Verbs for several clusters, of which some cannot be created or read. No other scenario lets
+    /// an operator choose ports: two would choose the same.
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(5)))
     struct SeveralClustersTests {
         private static let spec = """
             apiVersion: etcd-operator.dev/v1alpha1

@@ -74,7 +74,7 @@ import Testing
     }
 
     private func expectNothing(_ arguments: [String]) async throws {
-        let run = try await SimulateProgram.run(arguments + ["--keep-going"])
+        let run = try await SimulateProgram.run(arguments + ["--jobs", "2", "--keep-going"])
         for violation in run.summary.violations {
             Issue.record("\(violation.checker): \(violation.text)\nreplay: \(violation.replay)")
         }

@@ -133,7 +133,8 @@ package struct NotInTime: Error, CustomStringConvertible {
 }
 
 /// Waits until `condition` holds, looking every 20 ms; for facts of other processes, of which no
-/// event tells.
+/// event tells. A look that takes long, as one that runs a program, is made less often: it would
+/// take the processors from those it is about.
 package func eventually(
     _ what: String,
     within limit: Duration = .seconds(20),
@@ -141,10 +142,12 @@ package func eventually(
 ) async throws {
     let deadline = ContinuousClock.now + limit
     while true {
+        let began = ContinuousClock.now
         if try await condition() { return }
         guard ContinuousClock.now < deadline else {
             throw NotInTime(description: "not within \(limit): \(what)")
         }
-        try await Task.sleep(for: .milliseconds(20))
+        let pause = min((.now - began) * 4, .milliseconds(200))
+        try await Task.sleep(for: max(pause, .milliseconds(20)))
     }
 }

@@ -9,7 +9,7 @@ import Testing
 extension EndToEndTests {
     /// etcd-member and real etcd in one cluster: whoever leads, whoever comes and goes, clients
     /// cannot tell.
-    @Suite(.serialized, .timeLimit(.minutes(5))) struct MixedClusterTests {
+    @Suite(.timeLimit(.minutes(5))) struct MixedClusterTests {
         @Test func `members of both kinds lead in turn, end and come back`() async throws {
             try await MixedCluster.with([.ours, .ours, .v3_5]) { cluster in
                 let machines = cluster.machines

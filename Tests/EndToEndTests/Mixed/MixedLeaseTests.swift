@@ -9,7 +9,7 @@ import Testing
 extension EndToEndTests {
     /// Leases of a cluster of both kinds, kept alive while its leader becomes one of the other
     /// kind.
-    @Suite(.serialized, .timeLimit(.minutes(5))) struct MixedLeaseTests {
+    @Suite(.timeLimit(.minutes(5))) struct MixedLeaseTests {
         @Test func `a lease lives while it is kept alive and ends in time, whoever leads`()
             async throws
         {

@@ -8,7 +8,7 @@ import Testing
 
 extension EndToEndTests {
     /// Which version a cluster of both kinds has, and who may join it.
-    @Suite(.serialized, .timeLimit(.minutes(5))) struct MixedVersionTests {
+    @Suite(.timeLimit(.minutes(5))) struct MixedVersionTests {
         @Test func `a cluster has the version of its lowest member and can go back to it`()
             async throws
         {

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
     /// Safety rule 33 on a real systemd with real cgroups: members outlive whatever happens to the
-    /// operator's unit.
+    /// operator's unit. One test at a time: two systemds would share their cgroups.
     @Suite(
         .serialized,
         .enabled(if: SystemdMachine.isThere && Etcdctl.isThere, SystemdMachine.missing),

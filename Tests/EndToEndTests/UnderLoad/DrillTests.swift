@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
     /// Backups are restored to see whether they can be, while the cluster serves.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(20)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(20)))
     struct DrillTests {
         private static let store = """
             backup: { store: { file: { path: ../backups } }, verify: { schedule: '@yearly' },

@@ -11,7 +11,7 @@ extension EndToEndTests {
     ///
     /// Of real etcd 3.5.1 only members are killed whose data is thrown away: it may lose
     /// acknowledged writes then (etcd-io/etcd#13766).
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct HealingUnderLoadTests {
         @Test func `a wiped member is replaced`() async throws {
             try await LoadedCluster.each(Kind.all) { loaded in

@@ -9,7 +9,7 @@ import Testing
 extension EndToEndTests {
     /// What `spec.backup.continuous` saves is what there was, at every revision and through
     /// whatever happens meanwhile.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(15)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(15)))
     struct PastTests {
         /// How many revisions are had back; `.ci/nightly` wants more of them.
         private static let count = environment("PAST_REVISIONS").flatMap { Int($0) } ?? 25

@@ -7,7 +7,7 @@ extension EndToEndTests {
     ///
     /// A cluster's first life has revisions below 1,000,000,000, and each later one begins that
     /// much further on: so an answer's revision tells in which life a write was acknowledged.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct RestoreUnderLoadTests {
         private static let life: Int64 = 1_000_000_000
         private static let store = "backup: { store: { file: { path: ../backups } } }"

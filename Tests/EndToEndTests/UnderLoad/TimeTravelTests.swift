@@ -8,7 +8,7 @@ import Testing
 extension EndToEndTests {
     /// Clusters whose every change is saved go back to revisions and moments at which nobody took
     /// a backup.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct TimeTravelTests {
         private static let life: Int64 = 1_000_000_000
         private static let store = """

@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests {
     /// Real etcds that ask everybody for a name and a password. Writers introduce themselves when
     /// they are asked, and so does the operator.
-    @Suite(.serialized, .enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct UsersTests {
         private static let fields = """
             auth: { credentialsFile: ../root }

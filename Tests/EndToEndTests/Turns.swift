@@ -1,0 +1,53 @@
+import Foundation
+import Synchronization
+import TestKit
+import Testing
+
+/// Lets only so many tests run at a time, each with its cases one after the other (decision 0008).
+/// The wait for a turn does not count towards a test's time limit.
+struct Turns: SuiteTrait, TestTrait, TestScoping {
+    /// A scenario waits most of its time, so there are more of them than processors.
+    private static let count =
+        environment("SCENARIOS_AT_ONCE").flatMap(Int.init)
+        ?? min(ProcessInfo.processInfo.activeProcessorCount + 1, 8)
+
+    private static let queue = Mutex((free: max(count, 1), waiting: [Waiter]()))
+    private typealias Waiter = CheckedContinuation<Void, Never>
+
+    var isRecursive: Bool { true }
+
+    func scopeProvider(for test: Test, testCase: Test.Case?) -> Turns? {
+        test.isSuite || testCase != nil ? nil : self
+    }
+
+    func provideScope(
+        for test: Test,
+        testCase: Test.Case?,
+        performing function: @concurrent @Sendable () async throws -> Void
+    ) async throws {
+        await Self.take()
+        defer { Self.pass() }
+        try await ParallelizationTrait.serialized.provideScope(
+            for: test,
+            testCase: testCase,
+            performing: function
+        )
+    }
+
+    private static func take() async {
+        await withCheckedContinuation { waiter in
+            queue.withLock { queue in
+                guard queue.free > 0 else { return queue.waiting.append(waiter) }
+                queue.free -= 1
+                waiter.resume()
+            }
+        }
+    }
+
+    private static func pass() {
+        queue.withLock { queue in
+            guard !queue.waiting.isEmpty else { return queue.free += 1 }
+            queue.waiting.removeFirst().resume()
+        }
+    }
+}
