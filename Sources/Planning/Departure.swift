@@ -34,7 +34,7 @@ package struct Departure: Hashable, Sendable, Codable {
         self.unlistedAt = unlistedAt
     }
 
-    /// The member is given up; it is not started again meanwhile.
+    /// The member is given up; it is started again only where no quorum does without it.
     package var isFinal: Bool { cause.isFinal }
 }
 

@@ -155,6 +155,23 @@ import Testing
     }
 
     /// The other may have been stopped before it knew that this was decided.
+    @Test(arguments: [Departure.Cause.unhealthy, .dataDiffers, .dataLost])
+    func `who was given up and has its log is started again where nobody leads without it`(
+        cause: Departure.Cause
+    ) {
+        let ended = Orders.healthy().ended(1).with { record in
+            record.update("orders-1") { $0.departure = Departure(cause, "", at: t) }
+        }
+        let start = Step.start(member: "orders-1", as: .existing)
+        #expect(!plan(ended).steps.contains(start))
+        var waiting = ended.lost(2).hanging(0, for: .seconds(60)).with(0) {
+            $0.probe = Probe(.noLeader)
+        }
+        waiting.memberList = nil
+        #expect(plan(waiting).steps == [start])
+        #expect(!plan(waiting.with(1) { $0.directory = .damaged("crc") }).steps.contains(start))
+    }
+
     @Test func `who was removed by hand is started again where the last of two waits for it`() {
         let removed = Orders.voters(2).ended(1).with { record in
             record.update("orders-1") {

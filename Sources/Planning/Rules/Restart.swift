@@ -19,8 +19,11 @@ func startStopped(
     let isLost = record.phase == .bootstrapped && isLost(record, seen)
     for member in record.members {
         guard let observed = seen.member(member.name), !observed.isRunning,
-            findings.blocked[member.name] == nil, !member.isGivenUp, !member.isListedNoMore(seen)
+            findings.blocked[member.name] == nil, !member.isListedNoMore(seen)
         else { continue }
+        // It takes a quorum to remove it, and the others may be none without its vote.
+        let isNeeded = observed.directory == .intact && seen.memberList == nil && seen.awaitsLeader
+        if member.isGivenUp, !isNeeded { continue }
         switch Launch.decide(member, observed, in: record) {
         case .refuse(let reason, let message):
             findings.block(member.name, reason, message)
@@ -90,7 +93,8 @@ private func starvation(_ member: MemberObservation, _ seen: Observation) -> Str
 }
 
 extension ClusterRecord.Member {
-    /// It is not started again. One that somebody removed may have to tell the others so.
+    /// It is not started again for its own sake. One that somebody removed may have to tell the
+    /// others so.
     fileprivate var isGivenUp: Bool {
         departure.map { $0.isFinal && $0.cause != .removed } ?? false
     }
@@ -102,7 +106,14 @@ extension ClusterRecord.Member {
         guard departure.unlistedAt != nil else { return false }
         // Those that stay may have its removal in their logs and not know that it is decided: then
         // they need its vote once more, and it learns of its removal from them.
-        return !seen.members.contains { $0.probe.verdict == .noLeader && $0.hangs(in: seen) }
+        return !seen.awaitsLeader
+    }
+}
+
+extension Observation {
+    /// Somebody has known no leader for long.
+    fileprivate var awaitsLeader: Bool {
+        members.contains { $0.probe.verdict == .noLeader && $0.hangs(in: self) }
     }
 }
 
