@@ -60,6 +60,12 @@ import Testing
         #expect(plan(seen).notes.map(\.reason) == ["DirectoryUnknown"])
     }
 
+    @Test func `rule 5: that is told while its member still runs`() {
+        let seen = Orders.healthy().with(1) { $0.directory = .unknown("EIO") }
+        #expect(plan(seen).steps.isEmpty)
+        #expect(plan(seen).notes.map(\.reason) == ["DirectoryUnknown"])
+    }
+
     @Test func `the wait doubles from a fifth of a second to half a minute`() {
         var history = ExitHistory()
         var waits: [Duration] = []

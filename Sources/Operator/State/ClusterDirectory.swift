@@ -337,7 +337,14 @@ package struct ClusterDirectory: Sendable {
         guard !known.isEmpty else { return }
         for one in known {
             let files = member(one.name)
-            guard try files.identity()?.uid == record.uid, try files.hasData() else { return }
+            // Where the stamp is lost too the log says whose it is.
+            let isOurs =
+                if let identity = try files.identity() {
+                    identity.uid == record.uid
+                } else {
+                    try files.owner(in: record) != nil
+                }
+            guard isOurs, try files.hasData() else { return }
         }
         try writeSentinel(record.uid)
     }

@@ -13,7 +13,10 @@ func identify(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             let why = "the directory in \(member.name)'s place is \(owner)'s"
             findings.block(member.name, "ForeignData", why)
         }
-        if case .unknown(let why) = member.directory, !member.isRunning {
+        if case .unknown(let why) = member.directory, member.isRunning {
+            let message = "\(member.name) runs, and would not be started again: \(why)"
+            findings.note(.degraded, "DirectoryUnknown", message, member: member.name)
+        } else if case .unknown(let why) = member.directory {
             findings.block(member.name, "DirectoryUnknown", "\(member.name): \(why)")
         }
         if case .foreign(let why) = member.process {

@@ -28,7 +28,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             #expect(try loaded.journal().contains { $0["step"] as? String == "start quickstart-1" })
 
             // Whose files these are a member's log tells as well.
-            try loaded.lose(["members/quickstart-2/identity.json"])
+            try loaded.lose(["members/quickstart-2/identity.json", "members/.sentinel"])
             let before = loaded.cluster.members()
             try loaded.kill("quickstart-2")
             try await loaded.restarted(["quickstart-2"], since: before)
