@@ -39,7 +39,8 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         // A recovery would begin with its end.
         let why =
             "\(what), and \(last.name) has the rest in files that were deleted while it runs: save "
-            + "it (`etcdctl snapshot save`) before that ends, and name the file in spec.restore"
+            + "it before that ends (`etcdctl snapshot save`; of a real etcd copy the deleted `db` "
+            + "from /proc/\(last.processID ?? 0)/fd), and name the file in spec.restore"
         return .refuse("DataVanished", because: why)
     }
     guard lost.count < voters.count else {

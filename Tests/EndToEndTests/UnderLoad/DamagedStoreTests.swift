@@ -62,6 +62,58 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
     }
 
+    @Test func `where it is deleted under all, the runbook's way brings everything back`()
+        async throws
+    {
+        try await sideBySide([Kind.ours, .v3_4]) { kind in
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let cluster = try await RunningCluster.start(
+                spec: try LoadedCluster.spec(kind, 2, network, "")
+            )
+            let members = "\(cluster.stateDirectory)/clusters/default/quickstart/members"
+            let stores = LoadedCluster.names(0, 1).map {
+                StoreFile(kind, in: "\(members)/\($0)/data")
+            }
+            _ = try await cluster.etcdctl("put", "last", "what nobody may lose")
+            try await eventually("it is in the store") {
+                try stores[0].holds("what nobody may lose")
+            }
+            for store in stores { try FileManager.default.removeItem(atPath: store.path) }
+            try await eventually("that is told") {
+                try await cluster.operatorCommand("get", "ec").output.contains("DataVanished")
+            }
+
+            let saved = "\(cluster.folder.path)/saved.db"
+            if kind == .ours {
+                _ = try await cluster.etcdctl(
+                    "snapshot",
+                    "save",
+                    saved,
+                    endpoint: cluster.endpoints()[0]
+                )
+            } else {
+                let open = "$(find /proc/\(cluster.members()[0].pid)/fd -lname '*/db (deleted)')"
+                let copy = try await Program.run("/bin/sh", ["-c", "cp \"\(open)\" \(saved)"])
+                try #require(copy.status == 0, "\(copy.errors)")
+            }
+            let order = try await cluster.operatorCommand(
+                "restore",
+                "quickstart",
+                "--from-file",
+                saved
+            )
+            try #require(order.status == 0, "\(order.errors)")
+            try await eventually("new members serve it", within: .seconds(90)) {
+                guard cluster.members().map(\.name) == LoadedCluster.names(2, 3) else {
+                    return false
+                }
+                let got = try await cluster.etcdctl(["get", "last", "--print-value-only"])
+                return got.output == "what nobody may lose\n"
+            }
+            await cluster.stop()
+        }
+    }
+
     @Test func `a member that holds another value than the others is found by its hash`()
         async throws
     {
