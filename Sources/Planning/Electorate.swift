@@ -46,4 +46,9 @@ package struct Electorate: Hashable, Sendable {
         guard voters.count > 1, hasQuorum else { return false }
         return healthy.subtracting([id]).count >= Electorate.quorum(of: voters.count - 1)
     }
+
+    /// The same of a member of the record. One that was never added is not missed either.
+    func canLose(_ member: ClusterRecord.Member) -> Bool {
+        member.id.map(canLose) ?? hasQuorum
+    }
 }

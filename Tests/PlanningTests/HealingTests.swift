@@ -172,6 +172,16 @@ import Testing
         #expect(!plan(waiting.with(1) { $0.directory = .damaged("crc") }).steps.contains(start))
     }
 
+    @Test func `who has failed leaves before one that was given up and is needed`() {
+        func giveUp(_ name: String, _ cause: Departure.Cause, in seen: Observation) -> Observation {
+            seen.with { $0.update(name) { $0.departure = Departure(cause, "", at: t) } }
+        }
+        let one = giveUp("orders-1", .dataDiffers, in: Orders.healthy()).lost(2)
+        #expect(plan(one).steps.map(\.description) == ["give up orders-2"])
+        let both = giveUp("orders-2", .dataLost, in: one)
+        #expect(plan(both).steps == [.remove(id: both.known.members[2].id ?? "")])
+    }
+
     @Test func `who was removed by hand is started again where the last of two waits for it`() {
         let removed = Orders.voters(2).ended(1).with { record in
             record.update("orders-1") {

@@ -4,9 +4,9 @@ import ClusterAPI
 /// first, then their processes, then their files, then the record.
 func depart(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     guard case .read(let record) = seen.record, record.phase == .bootstrapped else { return nil }
-    guard let member = seen.leaving(record).first, let departure = member.departure else {
-        return nil
-    }
+    let leaving = seen.leaving(record)
+    let free = leaving.first { Electorate(seen)?.canLose($0) == true }
+    guard let member = free ?? leaving.first, let departure = member.departure else { return nil }
     guard let list = seen.memberList, let electorate = Electorate(seen), electorate.hasQuorum else {
         findings.note(
             .degraded,

@@ -84,7 +84,12 @@ private func hindrance(
     if let unknown = seen.uncertain {
         return ("ReplacementHeld", "not while nobody can tell what is in \(unknown.name)'s place")
     }
-    if let other = seen.leaving(record).first {
+    // Who was given up before may be needed for a quorum as long as this one has a vote.
+    let isInTheWay = member.id.map { !electorate.healthy.contains($0) } ?? false
+    let before = seen.leaving(record).first { other in
+        !isInTheWay || other.departure?.isFinal != true || electorate.canLose(other)
+    }
+    if let other = before {
         return ("ReplacementHeld", "\(other.name) leaves first")
     }
     guard let id = member.id, electorate.voters.contains(id) else {
