@@ -64,6 +64,14 @@ import Testing
         #expect(pair.verdict(voters: ["orders-0", "orders-1"]) == .stalled(["orders-1"]))
     }
 
+    @Test func `rule 19: who may decide is healed before its vote is written down`() {
+        var seen = Orders.voters(4).hanging(3, for: .seconds(90)).with { record in
+            record.update("orders-3") { $0.isVoter = false }
+        }
+        seen.comparisons = [comparison(5, [7, 7, 8]), comparison(1, [7, 7, 8])]
+        #expect(plan(seen).steps == [.restart(member: "orders-3")])
+    }
+
     @Test func `rule 19: without a majority nothing is touched`() {
         var seen = Orders.healthy()
         seen.spec.replicas = 5

@@ -25,8 +25,10 @@ func unhang(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     }
     guard let electorate = Electorate(seen) else { return wake(record, seen, &findings) }
     for member in seen.members {
-        // Who joins may take long to get all data, and `learn` has an eye on it.
-        guard let known = record.member(member.name), known.isVoter, let id = known.id,
+        // Who joins may take long to get all data, and `learn` has an eye on it. It may have
+        // got its vote before the record says so.
+        guard let known = record.member(member.name), let id = known.id,
+            known.isVoter || electorate.voters.contains(id),
             member.isOwn, member.hangs(in: seen),
             !member.isStopping, findings.blocked[member.name] == nil,
             let since = member.failingSince,
