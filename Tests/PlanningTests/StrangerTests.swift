@@ -31,6 +31,16 @@ import Testing
         #expect(plan(reached).steps.first?.description.contains("orders-1") == true)
     }
 
+    @Test func `our only voter is not given up, though somebody else's would go on`() {
+        var seen = cluster(of: 1, and: started).with(0) { $0.lacksDatabase = true }.with {
+            $0.members[0].hasLog = true
+        }
+        seen.strangerProbes = ["f8": Probe(.serving)]
+        seen.members[0].withoutFilesSince = seen.now.monotonic - .seconds(60)
+        #expect(plan(seen).steps.isEmpty)
+        #expect(plan(seen).notes.contains { $0.message.contains("the only voter") })
+    }
+
     @Test func `rule 4: no backup replaces what somebody else's members may go on with`() {
         var seen = cluster(of: 1, and: started).lost(0)
         seen.memberList = nil

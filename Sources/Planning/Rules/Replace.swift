@@ -103,6 +103,10 @@ private func hindrance(
                 + "\(electorate.voters.count) voters serve"
         )
     }
+    // The cluster would go on with somebody else's voters, and no member of ours could join it.
+    guard record.staying.contains(where: { $0.isVoter && $0.name != member.name }) else {
+        return ("ReplacementHeld", "it is the only voter that this operator runs")
+    }
     // One at a time (safety rule 13). Who has lost its data is not taken away by this.
     if departure.cause == .unhealthy, seen.isComingBack(exceptFor: member.name) {
         return ("ReplacementHeld", "another member is on its way back")
