@@ -115,6 +115,17 @@ import Testing
         #expect(plan.blockedBy == "QuorumLost" && plan.reason.contains("somebody else"), "\(plan)")
     }
 
+    @Test func `so he is where the last of two waits for theirs, which has gone`() {
+        var cluster = adopted(1, wanted: 1)
+        for _ in 0..<400 where cluster.record.members[0].departure == nil { cluster.turn() }
+        var seen = cluster.seen
+        seen.memberList = nil
+        seen = seen.hanging(1, for: .seconds(400)).with(1) { $0.probe = Probe(.noLeader) }
+        #expect(plan(seen.hanging(0, for: .seconds(100))).blockedBy == nil)
+        let found = plan(seen.hanging(0, for: .seconds(400)))
+        #expect(found.blockedBy == "QuorumLost" && found.reason.contains("waits for the vote"))
+    }
+
     @Test func `a cluster is taken over only where there is none yet`() {
         var fresh = Orders.fresh()
         fresh.spec.adopt = "http://127.0.0.1:2379"

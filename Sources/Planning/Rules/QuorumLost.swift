@@ -13,6 +13,7 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     }
     guard isLost(record, seen) else {
         return awaitStranger(record, seen, &findings) ?? stranded(record, lost, seen, &findings)
+            ?? deserted(record, seen, &findings)
     }
     let names = lost.map(\.name).joined(separator: ", ")
     let absent = (record.strangers ?? []).filter { !$0.hasStarted }.map(\.id)
@@ -181,6 +182,28 @@ private func stranded(
     let why =
         "the data of \(lost.map(\.name).joined(separator: ", ")) is lost, and \(names), which "
         + "somebody else runs, does not answer: start it again, or save what the others hold"
+    findings.note(.degraded, "QuorumLost", why)
+    return .refuse("QuorumLost", because: why)
+}
+
+/// At the end of a takeover the last of two has ended before it had written down that the other's
+/// removal is decided, and asks for the vote of one that nobody but its owner can start.
+private func deserted(
+    _ record: ClusterRecord,
+    _ seen: Observation,
+    _ findings: inout Findings
+) -> Plan? {
+    let staying = record.staying.filter(\.isVoter).compactMap { seen.member($0.name) }
+    guard staying.count == 1, let last = staying.first, last.probe.verdict == .noLeader,
+        last.hangs(in: seen),
+        let leaver = record.members.first(where: { $0.adopted != nil && $0.departure != nil }),
+        let gone = seen.member(leaver.name), gone.probe.verdict == .unreachable,
+        let since = gone.failingSince, seen.now.monotonic - since >= seen.spec.healing.replaceAfter
+    else { return nil }
+    let why =
+        "\(last.name) waits for the vote of \(leaver.name), which somebody else runs and which was "
+        + "to leave: start that again; if it ends as one that was removed, save what \(last.name) "
+        + "holds (`etcdctl snapshot save`) and restore that"
     findings.note(.degraded, "QuorumLost", why)
     return .refuse("QuorumLost", because: why)
 }
