@@ -145,7 +145,7 @@ package enum Step: Hashable, Sendable {
     }
 
     /// For what waits until it is over.
-    package var end: String { "the end of: \(self)" }
+    package var end: String { "completion of: \(self)" }
 
     /// It takes something away that serves or could serve.
     package var isDisruptive: Bool {
@@ -159,63 +159,6 @@ package enum Step: Hashable, Sendable {
             .correctLaunch, .accept, .haltRollout, .finishRollout, .beginRestore, .beginRecovery,
             .cancelRecovery, .chooseSurvivor, .salvage, .buildSeed, .retireOld:
             false
-        }
-    }
-}
-
-extension Step: CustomStringConvertible {
-    package var description: String {
-        switch self {
-        case .allocate(let count): "choose names and ports for \(counted(count, "member"))"
-        case .adopt(let endpoint): "take over the cluster at \(endpoint)"
-        case .adoptRecord: "rebuild the record from the members' directories"
-        case .begin: "start the members for the first time"
-        case .start(let member, .new): "start \(member) as a new member"
-        case .start(let member, .existing): "start \(member)"
-        case .withdrawLaunch(let member): "count the failed start of \(member) as never made"
-        case .markBootstrapped: "publish the endpoints"
-        case .stop(let members): "stop \(members.joined(separator: ", "))"
-        case .latch(.up): "let the cluster run"
-        case .latch(.down): "take the cluster down"
-        case .latch(.deleted): "delete the cluster"
-        case .discard: "move the cluster's files to the trash"
-        case .retire(let member, _): "give up \(member)"
-        case .recall(let member): "keep \(member)"
-        case .restart(let member): "restart \(member)"
-        case .moveLeader(let member): "make \(member) the leader"
-        case .remove(let id): "remove member \(id) from the cluster"
-        case .trash(let member): "move \(member)'s files to the trash"
-        case .purge(let data): "remove \(data)"
-        case .putAside(let member, let place):
-            "put \(member)'s directory aside, out of \(place)'s place"
-        case .putBack(let member, _): "put \(member)'s directory back in its place"
-        case .enlist: "choose name and ports for another member"
-        case .addLearner(let member): "add \(member) to the cluster as a learner"
-        case .adoptLearner(let member, let id): "know \(member) as member \(id)"
-        case .promote(let member): "give \(member) a vote"
-        case .admit(let member): "count \(member) as a voter"
-        case .compareHashes: "compare the members' data"
-        case .compact: "drop the store's history"
-        case .defragment(let member): "defragment \(member)"
-        case .beginRollout(let target):
-            "roll out generation \(target.metadata.generation)"
-        case .relaunch(let member): "stop \(member), to start it with what is rolled out"
-        case .correctLaunch(let member, _): "launch \(member) as the spec says by now"
-        case .accept(let member): "keep \(member) as it was launched"
-        case .rollBack(let member, _): "launch \(member) as it was before"
-        case .haltRollout: "halt the roll-out"
-        case .finishRollout: "end the roll-out: every member has it"
-        case .beginRestore(let prepared): "put the cluster back to \(prepared.source)"
-        case .beginRecovery: "build the cluster anew from its survivor"
-        case .cancelRecovery: "leave the cluster as it is"
-        case .chooseSurvivor: "find the survivor that knows most"
-        case .salvage: "save all that the survivor holds"
-        case .buildSeed: "make the first member of the new cluster"
-        case .retireOld: "put the old members' directories aside"
-        case .disarm(let alarms):
-            "take back "
-                + alarms.map { "the alarm \($0.kind.rawValue) of \($0.memberID)" }
-                .joined(separator: ", ")
         }
     }
 }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Glibc
 import Operator
+import Planning
 import Storage
 import TestKit
 import Testing
@@ -224,16 +225,16 @@ import Testing
     @Test func `a torn line of the journal is not told, and what takes its place is`() throws {
         let disk = MemoryDisk()
         let cluster = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
-        func entry(_ step: String) -> JournalEntry {
-            JournalEntry(time: Timestamp(seconds: 1), step: step, reason: "r", result: "done")
+        func entry(_ reason: String) -> JournalEntry {
+            JournalEntry(time: Timestamp(seconds: 1), step: .compact, reason: reason, result: "done")
         }
         try cluster.append(entry("a"))
         var follower = cluster.followJournal()
         let file = try disk.open(cluster.path + "/journal.jsonl", .write)
         try file.write(Array("{\"half\":".utf8), at: try file.size())
         file.close()
-        #expect(try follower.next().map(\.step) == ["a"])
+        #expect(try follower.next().map(\.reason) == ["a"])
         try cluster.append(entry("b"))
-        #expect(try follower.next().map(\.step) == ["b"])
+        #expect(try follower.next().map(\.reason) == ["b"])
     }
 }

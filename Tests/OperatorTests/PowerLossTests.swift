@@ -62,7 +62,7 @@ import Testing
             let after = disk.afterPowerLoss(seed: seed.value &+ UInt64(syncs))
             let cluster = try StateDirectory(creating: "/state", on: after).cluster(Sample.name)
             try cluster.append(Self.entry(99))
-            let steps = try cluster.journal().map(\.step)
+            let steps = try cluster.journal().map(\.reason)
             let kept = (0..<steps.count - 1).map(String.init)
             #expect(steps == kept + ["99"])
             #expect(kept.count >= acknowledged && kept.count <= acknowledged + 1)
@@ -74,8 +74,8 @@ import Testing
     private static func entry(_ number: Int) -> JournalEntry {
         JournalEntry(
             time: Timestamp(seconds: 1),
-            step: "\(number)",
-            reason: "r",
+            step: .compact,
+            reason: "\(number)",
             result: "done"
         )
     }

@@ -58,7 +58,7 @@ import Testing
         let cluster = state.cluster(Sample.name)
         let entry = JournalEntry(
             time: Timestamp(seconds: 1_800_000_000),
-            step: "start",
+            step: .start(member: "orders-0", as: .existing),
             reason: "it is down",
             result: "done"
         )

@@ -176,7 +176,7 @@ package struct ControlClient: Sendable {
             try cluster.append(
                 JournalEntry(
                     time: wallNow(),
-                    step: "\(Step.latch(record.desired))",
+                    step: .latch(record.desired),
                     reason: "`\(command.rawValue)` was asked for while no operator ran",
                     before: before.rawValue,
                     after: record.desired.rawValue,

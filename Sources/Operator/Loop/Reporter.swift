@@ -57,7 +57,7 @@ struct Reporter {
     ) {
         let entry = JournalEntry(
             time: clocks.wallNow(),
-            step: "\(step)",
+            step: step,
             reason: reason,
             before: change.before,
             after: change.after,
@@ -80,7 +80,7 @@ struct Reporter {
         underWay.append(
             JournalEntry(
                 time: clocks.wallNow(),
-                step: "\(step)",
+                step: step,
                 reason: reason,
                 before: nil,
                 after: nil,
