@@ -168,7 +168,7 @@ package struct BackupSeries {
             sizes[backup.manifestName] == nil && (uid == nil || backup.uid == uid)
         }
         for backup in contents.lost {
-            contents.problems[backup.name] = "its manifest is gone from the store"
+            contents.problems[backup.name] = "its manifest is missing from the backup store"
         }
         // A manifest that cannot be read is one all the same: somebody may mend it. What has lost
         // its own is worth more than an upload that was cut off.
@@ -185,14 +185,14 @@ package struct BackupSeries {
     private var folder: String { "\(cluster.namespace)/\(cluster.name)" }
 
     private func flaw(of backup: Backup, size: Int64?) -> String? {
-        guard let size else { return "its data is gone from the store" }
+        guard let size else { return "its data is missing from the backup store" }
         guard size == backup.object.size else {
-            return "its data has \(size) bytes, and \(backup.object.size) were stored"
+            return "its data has \(size) bytes, expected \(backup.object.size)"
         }
         return nil
     }
 
-    private static let tooNew = "its manifest is newer than this program"
+    private static let tooNew = "its manifest requires a newer etcd-operator"
 
     private func manifest(_ name: String) throws(StoreError) -> Backup {
         let bytes = try store.read(name, atMost: BackupSeries.manifestLimit)
@@ -229,7 +229,7 @@ package struct BackupSeries {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         guard let manifest = try? encoder.encode(backup) else {
-            fatalError("the manifest of \(backup.name) cannot be encoded")
+            fatalError("cannot encode the manifest of \(backup.name)")
         }
         let limit = BackupSeries.manifestLimit
         guard let found = try put(Array(manifest), as: backup.manifestName, atMost: limit) else {
@@ -239,7 +239,7 @@ package struct BackupSeries {
         let isHalf = (try? JSONDecoder().decode(Backup.self, from: Data(found))) == nil
         if isHalf { try store.remove(backup.manifestName) }
         guard isHalf, try put(Array(manifest), as: backup.manifestName, atMost: limit) == nil else {
-            throw StoreError(.other, "\(store.place)/\(backup.manifestName) is there already")
+            throw StoreError(.other, "\(store.place)/\(backup.manifestName) already exists")
         }
     }
 
@@ -382,7 +382,10 @@ package struct BackupSeries {
     /// Removes at once what is left of a backup that cannot be used.
     package func discard(_ name: String, of contents: Contents) throws(StoreError) {
         guard let problem = contents.problems[name], !problem.contains(BackupSeries.tooNew) else {
-            throw StoreError(.denied, "\(name) may be of use, to a newer version of this program")
+            throw StoreError(
+                .denied,
+                "cannot delete \(name): a newer etcd-operator may be able to use it"
+            )
         }
         let parts = try store.list(folder).map(\.name).filter { part in
             part.split(separator: "/").last?.hasPrefix("\(name).") == true

@@ -38,17 +38,18 @@ package struct Fence: Hashable, Sendable, Codable {
                 guard try series.holder(of: highest, lineage) != place else {
                     throw StoreError(
                         .denied,
-                        "a take-over from this place was cut off, or a copy of this machine writes "
-                            + "backups of \(series.cluster)",
-                        remedy: "if there is no copy, repeat `etcd-operator backup create "
+                        "a takeover by this operator was interrupted, or a copy of this machine "
+                            + "is writing backups of \(series.cluster)",
+                        remedy: "if there is no such copy, rerun `etcd-operator backup create "
                             + "\(series.cluster.argument) --take-over`"
                     )
                 }
                 throw StoreError(
                     .denied,
-                    "another operator has written backups of \(series.cluster) since "
-                        + "(epoch \(highest); this one has \(known.epoch))",
-                    remedy: "stop it, or say that it is gone with `etcd-operator backup create "
+                    "another operator has taken over the backups of \(series.cluster) "
+                        + "(epoch \(highest); this operator has \(known.epoch))",
+                    remedy: "stop the other operator, or if it is gone, run "
+                        + "`etcd-operator backup create "
                         + "\(series.cluster.argument) --take-over`"
                 )
             }
@@ -61,7 +62,7 @@ package struct Fence: Hashable, Sendable, Codable {
         while creation == .refused {
             guard try series.holder(of: epoch, lineage) != nil else {
                 let name = series.epochName(epoch, of: lineage)
-                throw StoreError(.other, "\(series.store.place)/\(name) cannot be stored, nor read")
+                throw StoreError(.other, "cannot create or read \(series.store.place)/\(name)")
             }
             epoch += 1
             creation = try take(epoch)
@@ -119,8 +120,8 @@ extension BackupSeries {
     fileprivate func emptied() -> StoreError {
         StoreError(
             .misconfigured,
-            "\(store.place) does not have what this operator has written there",
-            remedy: "if its disk is not mounted, mount it; if it was emptied, begin anew with "
+            "backup store \(store.place) is missing data that this operator wrote to it",
+            remedy: "if its volume is not mounted, mount it; if it was emptied, start over with "
                 + "`etcd-operator backup create \(cluster.argument) --take-over`"
         )
     }

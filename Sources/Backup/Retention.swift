@@ -38,7 +38,7 @@ package enum Retention {
             let own = ordered.filter { $0.lineage == lineage }
             var reasons = reasons(to: own, policy, at: now)
             for backup in own where backup.name == restored {
-                reasons[backup.name] = "the last restore went on from it"
+                reasons[backup.name] = "used by the last restore"
             }
             var spared = Set(own.suffix(lineage == present ? least : 1).map(\.name))
             // What a restore has saved may be the last; changes were saved after the one before.
@@ -48,14 +48,14 @@ package enum Retention {
                 if let reason = reasons[backup.name] {
                     verdicts.append(Verdict(backup: backup, isKept: true, reason: reason))
                 } else if spared.contains(backup.name) {
-                    let reason = "it is among the newest"
+                    let reason = "among the newest backups"
                     verdicts.append(Verdict(backup: backup, isKept: true, reason: reason))
                 } else if left == 0 {
-                    let reason = "enough others go at this time"
+                    let reason = "the limit of deletions per run is reached"
                     verdicts.append(Verdict(backup: backup, isKept: true, reason: reason))
                 } else {
                     left -= 1
-                    let reason = "spec.backup.retention needs it no more"
+                    let reason = "expired under spec.backup.retention"
                     verdicts.append(Verdict(backup: backup, isKept: false, reason: reason))
                 }
             }
@@ -73,14 +73,14 @@ package enum Retention {
         switch policy.policy {
         case .keepLast:
             for backup in backups.suffix(policy.keepLast) {
-                reasons[backup.name] = "it is one of the last \(policy.keepLast)"
+                reasons[backup.name] = "one of the last \(policy.keepLast) backups"
             }
         case .window:
             let start = now.advanced(by: .zero - policy.window)
             // What is older than the window reaches into it as far as nothing newer does.
             let first = backups.lastIndex { $0.time <= start } ?? 0
             for backup in backups[first...] {
-                reasons[backup.name] = "the last \(policy.window.text) need it"
+                reasons[backup.name] = "needed to cover the last \(policy.window.text)"
             }
         case .exponential:
             let hour: Int64 = 3600
@@ -90,7 +90,7 @@ package enum Retention {
                 var newest: [Int64: Backup] = [:]
                 for backup in backups { newest[backup.time.seconds / length] = backup }
                 for (period, backup) in newest where period > present - Int64(count) {
-                    reasons[backup.name] = reasons[backup.name] ?? "it is the last of its \(name)"
+                    reasons[backup.name] = reasons[backup.name] ?? "last backup of its \(name)"
                 }
             }
         }

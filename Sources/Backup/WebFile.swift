@@ -70,7 +70,7 @@ package struct WebFile {
             let isPassing = answer.status == 429 || answer.status >= 500
             throw StoreError(
                 isPassing ? .unavailable : answer.status == 404 ? .notFound : .denied,
-                "\(place): the server answers with HTTP status \(answer.status)"
+                "\(place): the server returned HTTP status \(answer.status)"
             )
         }
         do throws(DiskError) {

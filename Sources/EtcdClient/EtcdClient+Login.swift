@@ -26,7 +26,7 @@ extension EtcdClient {
         } catch {
             guard error.asksForName else { throw error }
             // So do some etcds after they were sent a snapshot (etcd-io/etcd#13134).
-            let what = "it refuses the user whom it has just let in, until it starts again"
+            let what = "the member rejects the auth token it just issued and needs a restart"
             throw GRPCStatus(.unavailable, "\(what) (\(error.message))")
         }
     }

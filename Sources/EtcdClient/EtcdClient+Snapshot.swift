@@ -76,7 +76,7 @@ extension SnapshotResponse {
         do {
             try self.init(serializedBytes: Array(message.readableBytesView))
         } catch {
-            throw GRPCStatus(.internalError, "the answer cannot be decoded: \(error)")
+            throw GRPCStatus(.internalError, "cannot decode the response: \(error)")
         }
     }
 }

@@ -61,7 +61,7 @@ package struct WatchStream: Sendable {
         do {
             return try WatchResponse(serializedBytes: Array(message.readableBytesView))
         } catch {
-            throw GRPCStatus(.internalError, "the answer cannot be decoded: \(error)")
+            throw GRPCStatus(.internalError, "cannot decode the response: \(error)")
         }
     }
 

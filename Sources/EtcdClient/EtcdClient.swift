@@ -69,7 +69,7 @@ package actor EtcdClient {
         do {
             return try message.serializedBytes()
         } catch {
-            throw GRPCStatus(.internalError, "the request cannot be encoded: \(error)")
+            throw GRPCStatus(.internalError, "cannot encode the request: \(error)")
         }
     }
 
@@ -79,7 +79,7 @@ package actor EtcdClient {
         do {
             return try Answer(serializedBytes: bytes)
         } catch {
-            throw GRPCStatus(.internalError, "the answer cannot be decoded: \(error)")
+            throw GRPCStatus(.internalError, "cannot decode the response: \(error)")
         }
     }
 

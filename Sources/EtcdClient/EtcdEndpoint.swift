@@ -15,7 +15,7 @@ package struct EtcdEndpoint: Sendable, Hashable {
         if let scheme = text.firstRange(of: "://") {
             guard text[..<scheme.lowerBound].lowercased() == "http" else {
                 let name = text[..<scheme.lowerBound]
-                throw Malformed(reason: "the scheme \(name) is not supported, only http")
+                throw Malformed(reason: "unsupported scheme \(name); use http")
             }
             rest = text[scheme.upperBound...]
         }
@@ -23,7 +23,7 @@ package struct EtcdEndpoint: Sendable, Hashable {
         var port = "2379"
         if rest.hasPrefix("[") {
             guard let end = rest.firstIndex(of: "]") else {
-                throw Malformed(reason: "the bracket of the address is not closed")
+                throw Malformed(reason: "missing ']' in address")
             }
             host = String(rest[rest.index(after: rest.startIndex)..<end])
             let after = rest[rest.index(after: end)...]
@@ -35,10 +35,10 @@ package struct EtcdEndpoint: Sendable, Hashable {
             host = String(rest)
         }
         guard !host.isEmpty, !host.contains("/") else {
-            throw Malformed(reason: "there is no host in it")
+            throw Malformed(reason: "missing or invalid host")
         }
         guard let number = Int(port), (1...65535).contains(number) else {
-            throw Malformed(reason: "\(port) is not a port")
+            throw Malformed(reason: "invalid port \(port)")
         }
         self.port = number
     }

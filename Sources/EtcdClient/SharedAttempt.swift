@@ -50,7 +50,7 @@ final class SharedAttempt: Sendable {
         let start = NIODeadline.now()
         let timer = future.eventLoop.scheduleTask(deadline: due) {
             let seconds = Double((due - start).nanoseconds) / 1e9
-            let reason = "timed out after \(seconds) s"
+            let reason = "timed out after \(seconds)s"
             promise.fail(
                 GRPCConnectError(host: self.address.host, port: self.address.port, reason: reason)
             )

@@ -26,7 +26,7 @@ package final class HTTPConnection {
     package init(_ configuration: Configuration = Configuration()) {
         // Safe to call again; it fails only where there is no memory.
         curl_global_init(Int(CURL_GLOBAL_DEFAULT))
-        guard let handle = unsafe curl_easy_init() else { fatalError("libcurl cannot start") }
+        guard let handle = unsafe curl_easy_init() else { fatalError("cannot initialize libcurl") }
         unsafe self.handle = handle
         self.configuration = configuration
     }
@@ -184,8 +184,8 @@ package final class HTTPConnection {
         let bytes = reason.prefix { $0 != 0 }.map(UInt8.init(bitPattern:))
         var text = String(decoding: bytes, as: UTF8.self)
         if text.isEmpty { text = unsafe String(cString: curl_easy_strerror(code)) }
-        if reception.isTooLarge { text = "the answer is larger than any that is expected" }
-        if let unread { text = "what was to be sent cannot be read: \(unread)" }
+        if reception.isTooLarge { text = "the response body is too large" }
+        if let unread { text = "cannot read the request body: \(unread)" }
         let what = "\(request.method.rawValue) \(request.address)"
         return HTTPError(kind: kind, description: "\(what): \(text)")
     }
@@ -228,7 +228,7 @@ package final class HTTPConnection {
                 let piece = try body.read(offset, Int(min(Int64(maxCount), body.count - offset)))
                 offset += Int64(piece.count)
                 if !piece.isEmpty { return piece }
-                failure = "it ends after \(offset) of \(body.count) bytes"
+                failure = "unexpected end of data after \(offset) of \(body.count) bytes"
             } catch {
                 failure = "\(error)"
             }

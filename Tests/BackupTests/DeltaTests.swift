@@ -188,7 +188,7 @@ import Testing
         #expect(contents.backup("latest")?.revision == 50)
     }
 
-    @Test func `a part of the log has the bytes that OnDisk.md shows`() throws {
+    @Test func `a delta log segment has the bytes that Formats.md shows`() throws {
         var event = Self.event(5)
         event.kv.createRevision = 5
         event.kv.version = 1
@@ -198,9 +198,9 @@ import Testing
         delta.events = [event]
         delta.moments = [Self.moment(4, at: 1), Self.moment(5, at: 3)]
         delta.authRevision = 1
-        let path = "\(repositoryRoot())/Sources/Docs.docc/OnDisk.md"
+        let path = "\(repositoryRoot())/Sources/Docs.docc/Formats.md"
         let lines = String(decoding: try readFile(path), as: UTF8.self).split(separator: "\n")
-        let begin = try #require(lines.firstIndex { $0.hasPrefix("Of a cluster 7,") }) + 2
+        let begin = try #require(lines.firstIndex { $0.hasPrefix("08 07 ") })
         let shown = lines[begin...].prefix { !$0.hasPrefix("```") }.flatMap { line in
             line.prefix(40).split(separator: " ").compactMap { UInt8($0, radix: 16) }
         }
@@ -292,7 +292,7 @@ import Testing
         let found = try moment(apart: 59)
         #expect(found.before.revision == 4 && found.after?.revision == 6)
         let error = #expect(throws: StoreError.self) { try moment(apart: 61) }
-        #expect(error?.description.contains("nobody looked between") == true)
+        #expect(error?.description.contains("has no timestamps between") == true)
     }
 
     @Test func `a part of the log comes back as it was stored, or not at all`() throws {

@@ -64,7 +64,7 @@ import Testing
         let stored = try store([1, 2, 3], try disk.ring(1))
         #expect(try load(stored, try disk.ring(2, 1)) == [1, 2, 3])
         let error = #expect(throws: StoreError.self) { try load(stored, try disk.ring(2)) }
-        #expect(error?.kind == .misconfigured && "\(error!)".contains("which is not there"))
+        #expect(error?.kind == .misconfigured && "\(error!)".contains("not found; add the key"))
     }
 
     @Test func `one object is not taken for another`() throws {

@@ -84,7 +84,7 @@ import Testing
         _ = try disk.file("\(folder)/full-3.json", Array("{}".utf8))
         let contents = try series.contents()
         #expect(contents.backups.map(\.name) == ["full-4"])
-        #expect(contents.problems["full-1"]?.contains("gone") == true)
+        #expect(contents.problems["full-1"]?.contains("data is missing") == true)
         #expect(contents.problems["full-2"]?.contains("5 bytes") == true)
         #expect(contents.problems["full-3"]?.contains("cannot be read") == true)
     }
@@ -113,7 +113,7 @@ import Testing
         let contents = try series.contents(known: known)
         #expect(contents.backups.map(\.name) == ["full-2"])
         #expect(contents.lost.map(\.name) == ["full-1"])
-        #expect(contents.problems["full-1"]?.contains("manifest is gone") == true)
+        #expect(contents.problems["full-1"]?.contains("manifest is missing") == true)
         let later = noon.advanced(by: .seconds(100 * 86_400))
         _ = try series.purge(contents, at: later)
         #expect(try disk.status("\(folder)/full-1.db.zst") != nil)

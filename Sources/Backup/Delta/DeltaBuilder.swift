@@ -19,13 +19,13 @@ package struct DeltaBuilder: Sendable {
         package var description: String {
             switch self {
             case .gap(let expected, let found):
-                "revision \(expected) should have come, and \(found) did"
+                "expected revision \(expected) from the watch, got \(found)"
             case .foreign(let id):
-                "another cluster answers, \(String(id, radix: 16))"
+                "the watch response is from another cluster, ID \(String(id, radix: 16))"
             case .compacted(let revision):
-                "the cluster has compacted revision \(revision) before it was saved"
+                "revision \(revision) was compacted before it was backed up"
             case .tooLarge(let revision):
-                "revision \(revision) has more changes than can be saved by themselves"
+                "revision \(revision) is too large for a delta log segment"
             }
         }
     }

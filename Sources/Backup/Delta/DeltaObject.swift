@@ -210,7 +210,7 @@ extension BackupSeries {
         // Or a crash has left half of it under the name.
         try store.remove(name)
         guard try put(packed, as: name, atMost: BackupSeries.mostDelta) == nil else {
-            throw StoreError(.unavailable, "\(store.place)/\(name) is written by somebody else")
+            throw StoreError(.unavailable, "another process is writing \(store.place)/\(name)")
         }
         try store.remove(damageName(of: part))
     }
@@ -242,7 +242,7 @@ extension BackupSeries {
         do {
             return try Delta(serializedBytes: content)
         } catch {
-            throw StoreError(.damaged, "\(part.fileName) is no delta")
+            throw StoreError(.damaged, "cannot decode segment \(part.fileName)")
         }
     }
 
@@ -263,15 +263,15 @@ extension BackupSeries {
             try decompressor.add(packed) { bytes throws(StoreError) in
                 content += bytes
                 guard content.count <= BackupSeries.mostDelta else {
-                    throw StoreError(.damaged, "it holds more than it should")
+                    throw StoreError(.damaged, "the decompressed data is larger than expected")
                 }
             }
             guard decompressor.isComplete, DeltaObject.hash(of: content) == part.hash else {
-                throw StoreError(.damaged, "its content is not what was stored")
+                throw StoreError(.damaged, "the content does not match its checksum")
             }
             return content
         } catch {
-            throw StoreError(error.kind, "\(part.fileName) cannot be used: \(error)")
+            throw StoreError(error.kind, "segment \(part.fileName) cannot be used: \(error)")
         }
     }
 

@@ -38,7 +38,7 @@ extension BackupSeries {
         let delta = try delta(part, ring)
         let limit = time.milliseconds
         guard delta.moments.allSatisfy({ $0.ended >= 0 }) else {
-            throw StoreError(.damaged, "\(part.fileName) has times that cannot be")
+            throw StoreError(.damaged, "segment \(part.fileName) has invalid timestamps")
         }
         // Where the clock was set back a time has come twice: the last time counts.
         let last = delta.moments.lastIndex { $0.ended <= limit }
@@ -51,7 +51,7 @@ extension BackupSeries {
             ?? previous.map { PastMoment.Read(revision: $0.last, time: $0.time) }
         guard let before else {
             let since = Timestamp(milliseconds: after?.ended ?? 0)
-            throw StoreError(.notFound, "changes of \(cluster) are known since \(since)")
+            throw StoreError(.notFound, "the delta log of \(cluster) starts at \(since)")
         }
         if after?.revision == before.revision {
             // Nothing changed from one look to the other: it was there at that time as well.
@@ -67,9 +67,10 @@ extension BackupSeries {
         {
             throw StoreError(
                 .other,
-                "nobody looked between \(found.before.time) (revision \(found.before.revision)) "
+                "the delta log has no timestamps between \(found.before.time) "
+                    + "(revision \(found.before.revision)) "
                     + "and \(after.time) (revision \(after.revision))",
-                remedy: "name a revision instead"
+                remedy: "specify a revision instead"
             )
         }
         return found
@@ -104,9 +105,9 @@ extension BackupSeries {
     ) throws(StoreError) -> PastMoment {
         guard let known, known >= time else {
             let what =
-                last.map { "are known until \($0.time), at revision \($0.last)" }
-                ?? "were not saved"
-            throw StoreError(.notFound, "changes of \(cluster) \(what)")
+                last.map { "ends at \($0.time), at revision \($0.last)" }
+                ?? "is empty"
+            throw StoreError(.notFound, "the delta log of \(cluster) \(what)")
         }
         var newest = last.map { PastMoment.Read(revision: $0.last, time: $0.time) }
         for full in contents.kept where full.lineage == lineage && full.time <= known {
@@ -118,8 +119,8 @@ extension BackupSeries {
         guard let newest, newest.time <= time else {
             throw StoreError(
                 .notFound,
-                "what \(cluster) held at \(time) was not saved",
-                remedy: "name a revision or a backup instead"
+                "the delta log of \(cluster) does not cover \(time)",
+                remedy: "specify a revision or a backup instead"
             )
         }
         return PastMoment(before: .init(revision: newest.revision, time: time), after: nil)

@@ -35,7 +35,7 @@ package struct KeyRing: Sendable {
             throw StoreError(
                 .misconfigured,
                 error.description,
-                remedy: "correct spec.backup.encryption.keyFile"
+                remedy: "check spec.backup.encryption.keyFile"
             )
         }
         var keys: [Key] = []
@@ -45,8 +45,8 @@ package struct KeyRing: Sendable {
             guard let secret = Data(base64Encoded: line), secret.count == 32 else {
                 throw StoreError(
                     .misconfigured,
-                    "\(path):\(number + 1): this is no key of 32 bytes in Base64",
-                    remedy: "make one with `openssl rand -base64 32`"
+                    "\(path):\(number + 1): not a base64-encoded 32-byte key",
+                    remedy: "generate a key with `openssl rand -base64 32`"
                 )
             }
             let sum = SHA256.hash(data: Array("etcd-operator backup key ".utf8) + secret)
@@ -56,8 +56,8 @@ package struct KeyRing: Sendable {
         guard !keys.isEmpty else {
             throw StoreError(
                 .misconfigured,
-                "\(path) has no key",
-                remedy: "make one with `openssl rand -base64 32`"
+                "\(path) contains no encryption key",
+                remedy: "generate a key with `openssl rand -base64 32`"
             )
         }
         self.keys = keys

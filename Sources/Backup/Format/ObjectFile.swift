@@ -92,7 +92,7 @@ package enum ObjectFile {
         package mutating func add(_ bytes: [UInt8]) throws(StoreError) {
             taken += Int64(bytes.count)
             guard taken <= expected.object.size else {
-                throw StoreError(.damaged, "it is larger than it should be")
+                throw StoreError(.damaged, "the object is larger than expected")
             }
             try unpack(try unsealer?.add(bytes) ?? bytes)
         }
@@ -102,13 +102,13 @@ package enum ObjectFile {
             guard taken == expected.object.size else {
                 throw StoreError(
                     .damaged,
-                    "it has \(taken) bytes, and \(expected.object.size) were stored"
+                    "the object has \(taken) bytes, expected \(expected.object.size)"
                 )
             }
             if let rest = try unsealer?.finish() { try unpack(rest) }
             guard decompressor.isComplete, written == expected.snapshot.size,
                 hexadecimal(snapshotHash.finalize()) == expected.snapshot.sha256
-            else { throw StoreError(.damaged, "its content is not what was stored") }
+            else { throw StoreError(.damaged, "the content does not match its checksum") }
             do throws(DiskError) {
                 try target?.sync()
             } catch {
@@ -121,7 +121,7 @@ package enum ObjectFile {
             let (limit, target) = (expected.snapshot.size, target)
             try decompressor.add(packed) { bytes throws(StoreError) in
                 guard position + Int64(bytes.count) <= limit else {
-                    throw StoreError(.damaged, "it holds more than it should")
+                    throw StoreError(.damaged, "the decompressed data is larger than expected")
                 }
                 hash.update(data: bytes)
                 do throws(DiskError) {

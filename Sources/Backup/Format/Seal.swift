@@ -24,7 +24,7 @@ enum Seal {
         let digits = (0..<8).map { UInt8(truncatingIfNeeded: number >> (56 - 8 * UInt64($0))) }
         let bytes: [UInt8] = [isLast ? 1 : 0, 0, 0, 0] + digits
         guard let nonce = try? AES.GCM.Nonce(data: bytes) else {
-            fatalError("a nonce of \(bytes.count) bytes")
+            fatalError("invalid nonce of \(bytes.count) bytes")
         }
         return nonce
     }
@@ -51,7 +51,7 @@ struct Sealer {
                 authenticating: start + self.context
             ),
             let wrapped = box.combined
-        else { fatalError("a key cannot be sealed") }
+        else { fatalError("cannot encrypt the object key") }
         header = start + wrapped
     }
 
@@ -75,7 +75,7 @@ struct Sealer {
         number += 1
         guard
             let box = try? AES.GCM.seal(frame, using: secret, nonce: nonce, authenticating: context)
-        else { fatalError("a frame cannot be sealed") }
+        else { fatalError("cannot encrypt a frame") }
         return Array(box.ciphertext) + Array(box.tag)
     }
 }
@@ -116,17 +116,17 @@ struct Unsealer {
     private func readHeader(_ header: [UInt8]) throws(StoreError) -> SymmetricKey {
         let start = Seal.magic.count + 1
         guard header.starts(with: Seal.magic) else {
-            throw StoreError(.damaged, "it is not sealed, though it should be")
+            throw StoreError(.damaged, "the object should be encrypted but is not")
         }
         guard header[start - 1] == Seal.version else {
-            throw StoreError(.other, "it is sealed in a way that is newer than this program")
+            throw StoreError(.other, "the encryption format requires a newer etcd-operator")
         }
         let id = Array(header[start..<start + KeyRing.idBytes])
         guard let key = ring.keys.first(where: { $0.id == id }) else {
             throw StoreError(
                 .misconfigured,
-                "it is sealed with key \(hexadecimal(id)), which is not there",
-                remedy: "add that key to the file of spec.backup.encryption.keyFile"
+                "encryption key \(hexadecimal(id)) not found",
+                remedy: "add the key to the file named by spec.backup.encryption.keyFile"
             )
         }
         let wrapped = header[(start + KeyRing.idBytes)...]
@@ -142,7 +142,7 @@ struct Unsealer {
         isLast: Bool
     ) throws(StoreError) -> [UInt8] {
         guard let secret, frame.count >= Seal.tagBytes else {
-            throw StoreError(.damaged, "it ends too early")
+            throw StoreError(.damaged, "the encrypted object is truncated")
         }
         let nonce = Seal.nonce(number, isLast: isLast)
         number += 1
@@ -160,6 +160,6 @@ struct Unsealer {
 
     private static let altered = StoreError(
         .damaged,
-        "it was altered or cut off, or it is another backup's"
+        "decryption failed: the object was modified or truncated, or belongs to another backup"
     )
 }

@@ -7,7 +7,7 @@ final class Compressor {
     private let context: OpaquePointer
 
     init() {
-        guard let context = unsafe ZSTD_createCCtx() else { fatalError("zstd cannot start") }
+        guard let context = unsafe ZSTD_createCCtx() else { fatalError("cannot initialize zstd") }
         unsafe self.context = context
         _ = unsafe ZSTD_CCtx_setParameter(context, ZSTD_c_checksumFlag, 1)
     }
@@ -55,7 +55,7 @@ final class Decompressor {
     private(set) var isComplete = false
 
     init() {
-        guard let context = unsafe ZSTD_createDCtx() else { fatalError("zstd cannot start") }
+        guard let context = unsafe ZSTD_createDCtx() else { fatalError("cannot initialize zstd") }
         unsafe self.context = context
         _ = unsafe ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, Decompressor.windowLog)
     }
@@ -89,7 +89,7 @@ final class Decompressor {
                 }
             }
             guard ZSTD_isError(left) == 0 else {
-                throw StoreError(.damaged, "its compressed data is damaged: \(errorName(left))")
+                throw StoreError(.damaged, "the compressed data is damaged: \(errorName(left))")
             }
             if count > 0 { try emit(Array(room[..<count])) }
             isComplete = left == 0

@@ -18,11 +18,20 @@ package struct FolderStore: ObjectStore {
             if try disk.status(place) != nil { return }
             let parent = Path.parent(of: place)
             guard try disk.status(parent)?.isDirectory == true else {
-                throw DiskError(.notFound, "keep backups in", place, reason: "\(parent) is missing")
+                throw DiskError(
+                    .notFound,
+                    "store backups in",
+                    place,
+                    reason: "\(parent) is missing"
+                )
             }
             try disk.createDirectory(place)
         } catch {
-            throw StoreError(.misconfigured, "\(error)", remedy: "make it, or mount its disk")
+            throw StoreError(
+                .misconfigured,
+                "\(error)",
+                remedy: "create the directory or mount its volume"
+            )
         }
     }
 

@@ -75,8 +75,8 @@ package final class S3Credentials {
         if let found = try ofMachine() { return found }
         throw StoreError(
             .misconfigured,
-            "there are no credentials for S3",
-            remedy: "name a file with them in spec.backup.store.s3.credentialsFile, or set "
+            "no S3 credentials found",
+            remedy: "set spec.backup.store.s3.credentialsFile, or the environment variables "
                 + "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
         )
     }
@@ -88,7 +88,11 @@ package final class S3Credentials {
         do throws(DiskError) {
             text = String(decoding: try disk.read(path, maxSize: 64 << 10), as: UTF8.self)
         } catch {
-            throw StoreError(.misconfigured, error.description, remedy: "correct credentialsFile")
+            throw StoreError(
+                .misconfigured,
+                error.description,
+                remedy: "check spec.backup.store.s3.credentialsFile"
+            )
         }
         var values: [String: String] = [:]
         var profile = "default"
@@ -106,8 +110,8 @@ package final class S3Credentials {
         else {
             throw StoreError(
                 .misconfigured,
-                "\(path) has no aws_access_key_id and aws_secret_access_key of profile default",
-                remedy: "write them as in ~/.aws/credentials"
+                "\(path) lacks aws_access_key_id or aws_secret_access_key in profile default",
+                remedy: "use the format of ~/.aws/credentials"
             )
         }
         let token = values["aws_session_token"]
@@ -149,7 +153,8 @@ package final class S3Credentials {
         else {
             throw StoreError(
                 .denied,
-                "the web identity in \(file) may not be \(role): HTTP status \(answer.status)"
+                "cannot assume role \(role) with the web identity token in \(file): "
+                    + "HTTP status \(answer.status)"
             )
         }
         return Known(
@@ -212,7 +217,7 @@ package final class S3Credentials {
         else {
             throw StoreError(
                 .denied,
-                "\(url) gives no credentials: HTTP status \(answer.status)"
+                "cannot get S3 credentials from \(url): HTTP status \(answer.status)"
             )
         }
         return Known(
@@ -227,7 +232,7 @@ package final class S3Credentials {
         do throws(HTTPError) {
             return try connection.send(request)
         } catch {
-            throw StoreError(.unavailable, "no credentials for S3: \(error)")
+            throw StoreError(.unavailable, "cannot get S3 credentials: \(error)")
         }
     }
 }

@@ -70,21 +70,21 @@ package final class S3Store: ObjectStore {
             let answer = try xml(of: try send(.get, nil, query))
             // Some web page in between must not pass for a bucket without backups.
             guard answer.name == "ListBucketResult" else {
-                throw StoreError(.damaged, "\(place): the store answers with no list")
+                throw StoreError(.damaged, "\(place): the response is not a bucket listing")
             }
             for entry in answer.children where entry.name == "Contents" {
                 guard let key = entry["Key"], let name = name(key: key),
                     let size = entry["Size"].flatMap({ Int64($0) }),
                     let stored = entry["LastModified"].flatMap({ Timestamp($0) })
                 else {
-                    throw StoreError(.damaged, "\(place): the store lists an object without a size")
+                    throw StoreError(.damaged, "\(place): the bucket listing has an invalid entry")
                 }
                 found.append(StoredObject(name: name, size: size, stored: stored))
             }
             guard answer["IsTruncated"] == "true" else { break }
             // What is missing from a list would be taken for gone.
             guard let next = answer["NextContinuationToken"], next != token else {
-                throw StoreError(.damaged, "\(place): the store's list has no end")
+                throw StoreError(.damaged, "\(place): the bucket listing is incomplete")
             }
             token = next
         } while true
@@ -109,8 +109,8 @@ package final class S3Store: ObjectStore {
         guard stored == size else {
             throw StoreError(
                 .damaged,
-                "\(place)/\(name): \(size) bytes were stored, and the store has "
-                    + (stored.map { "\($0)" } ?? "an unknown number")
+                "\(place)/\(name): uploaded \(size) bytes, but the backup store reports "
+                    + (stored.map { "\($0)" } ?? "no size")
             )
         }
     }
@@ -168,7 +168,7 @@ package final class S3Store: ObjectStore {
 
     private func beginUpload(of name: String) throws(StoreError) -> String {
         guard let upload = try xml(of: try send(.post, name, [("uploads", "")]))["UploadId"] else {
-            throw StoreError(.damaged, "\(place)/\(name): the store begins no upload")
+            throw StoreError(.damaged, "\(place)/\(name): the response has no multipart upload ID")
         }
         return upload
     }
@@ -325,7 +325,7 @@ package final class S3Store: ObjectStore {
                 throw StoreError(error)
             }
             guard offset == count else {
-                throw StoreError(.other, "\(file.path) became shorter while it was stored")
+                throw StoreError(.other, "\(file.path) was truncated during the upload")
             }
             hash = hexadecimal(sum.finalize())
         }
@@ -445,7 +445,7 @@ package final class S3Store: ObjectStore {
 
     private func xml(of answer: HTTPResponse) throws(StoreError) -> XMLTree {
         guard let tree = XMLTree(answer.body) else {
-            throw StoreError(.damaged, "\(place): the store answers with something else than XML")
+            throw StoreError(.damaged, "\(place): the response is not valid XML")
         }
         return tree
     }
@@ -458,7 +458,7 @@ package final class S3Store: ObjectStore {
             StoreError(
                 .misconfigured,
                 error.description,
-                remedy: "name the certificates of its authority in spec.backup.store.s3.caFile"
+                remedy: "set spec.backup.store.s3.caFile to the server's CA certificates"
             )
         case .stopped, .tooLarge, .other: StoreError(.other, error.description)
         }
@@ -474,12 +474,12 @@ package final class S3Store: ObjectStore {
         let what = "\(place)\(name.map { "/\($0)" } ?? ""): \(code)\(message)"
         switch (code, answer.status) {
         case ("NoSuchBucket", _):
-            return StoreError(.misconfigured, what, remedy: "make the bucket, or correct its name")
+            return StoreError(.misconfigured, what, remedy: "create the bucket or correct its name")
         case ("RequestTimeTooSkewed", _):
             return StoreError(
                 .denied,
                 what,
-                remedy: "this machine's clock is wrong: set it (`timedatectl set-ntp true`)"
+                remedy: "correct this machine's clock (`timedatectl set-ntp true`)"
             )
         case ("AuthorizationHeaderMalformed", _), ("PermanentRedirect", _), (_, 301):
             let region = answer.headers["x-amz-bucket-region"].map { " to \($0)" } ?? ""
@@ -489,7 +489,7 @@ package final class S3Store: ObjectStore {
             ("RequestTimeout", _):
             return StoreError(.unavailable, what)
         case (_, 403), (_, 401):
-            return StoreError(.denied, what, remedy: "look at the credentials and what they allow")
+            return StoreError(.denied, what, remedy: "check the credentials and their permissions")
         case (_, 404): return StoreError(.notFound, what)
         // Not implemented: another try would end the same.
         case (_, 501): return StoreError(.other, what)
