@@ -75,7 +75,7 @@ package struct BackupDirectory: Sendable {
     func lock() throws(OperatorError) -> any DiskLock {
         try checkOwner(of: path.parent, on: disk)
         return try place.hold(
-            "another backup is on its way\(underWay().map { " (\($0))" } ?? "")"
+            "another backup is in progress\(underWay().map { " (\($0))" } ?? "")"
         )
     }
 
@@ -147,7 +147,8 @@ extension BackupMemory {
     /// Looks for what the store has lost of the log.
     private mutating func look(at last: StoredChange, in contents: BackupSeries.Contents) {
         if let end = contents.end(of: last.lineage), end < last.revision {
-            problems[BackupMemory.log] = "the store has lost changes after revision \(end)"
+            problems[BackupMemory.log] =
+                "the backup store is missing delta log segments after revision \(end)"
             firstLost = end + 1
             return
         }
@@ -308,7 +309,7 @@ extension ClusterDirectory {
         seen.failure = memory.failure
         seen.problems = memory.problems.sorted { $0.key < $1.key }.map { name, problem in
             let command = "etcd-operator backup delete \(self.name.argument) \(name)"
-            let remedy = name.hasPrefix("full-") ? "; `\(command)` puts up with it" : ""
+            let remedy = name.hasPrefix("full-") ? "; to accept the loss, run `\(command)`" : ""
             return "\(name): \(problem)\(remedy)"
         }
         seen.unknownZone = zone == nil ? spec.timeZone : nil

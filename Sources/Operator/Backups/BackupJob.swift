@@ -42,7 +42,7 @@ package struct BackupJob: Sendable {
     /// status as well.
     package func run(_ order: Order) async throws(OperatorError) -> Backup {
         guard let record = try cluster.record(), record.phase == .bootstrapped else {
-            throw OperatorError(.notFound, "\(cluster.name) does not serve yet")
+            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
         }
         let lock = try directory.lock()
         defer { lock.release() }
@@ -120,7 +120,7 @@ package struct BackupJob: Sendable {
         let spec = record.accepted.spec.backup
         let ring = try spec.keyRing()
         let series = try BackupSeries(of: record.cluster, spec)
-        tell("looking at \(series.store.place)")
+        tell("listing backups in \(series.store.place)")
         let log = LogDirectory(of: directory).stored(of: record, memory)
         // Before a byte is read: who may not write need not begin.
         var contents = try contents(of: series, record, memory, isEmptied: order.seizes)
@@ -172,12 +172,12 @@ package struct BackupJob: Sendable {
         let total = 2 * backup.object.size
         try storing { () throws(StoreError) in
             try series.add(backup, object, keys) { done in
-                tell("storing", done, of: total)
+                tell("storing and verifying", done, of: total)
             }
         }
         memory.answered = need ?? memory.answered
         try clean()
-        tell("letting old ones go")
+        tell("pruning old backups")
         let end = LogDirectory(of: directory).stored(of: record, memory)
         let rest = try storing { [known = memory.known] () throws(StoreError) in
             try series.prune(record, known: known, tell: tell)
@@ -232,7 +232,7 @@ package struct BackupJob: Sendable {
             ),
             try onDisk({ () throws(DiskError) in try disk.status(path) }) != nil
         else { return }
-        tell("storing what was there before restore \(saved.restore)")
+        tell("storing the safety backup taken before restore \(saved.restore)")
         let snapshot = try onDisk { () throws(DiskError) in try disk.open(path, .write) }
         defer { snapshot.close() }
         try checkRoom(for: try onDisk { () throws(DiskError) in try snapshot.size() })
@@ -337,16 +337,16 @@ package struct BackupJob: Sendable {
         let authRevision = await client.authRevision()
         await client.close()
         guard let authRevision else {
-            let what = "\(source.member) does not tell how often users and roles have changed"
+            let what = "cannot get the auth revision from \(source.member)"
             throw OperatorError(.member, what)
         }
         let copied = try await source.copy(to: snapshot, members) { tell($0) }
-        tell("reading what \(source.member) holds")
+        tell("checking the snapshot of \(source.member)")
         let facts = try await reader.facts(of: path)
         let witness = try await source.confirm(facts, members)
         await members.close()
 
-        tell("packing")
+        tell("compressing")
         let object = try onDisk { () throws(DiskError) in
             try directory.disk.open("\(directory.spool)/\(name).object", .create)
         }
@@ -397,7 +397,7 @@ package struct BackupJob: Sendable {
 
     private func checkRoom(for size: Int64) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
-            try directory.disk.checkRoom(for: size, to: "spool a backup in", directory.spool)
+            try directory.disk.checkRoom(for: size, to: "stage a backup in", directory.spool)
         }
     }
 

@@ -34,7 +34,7 @@ extension BackupSeries {
                 try purgeDeleted(of: uid, for: record, at: now)
             } catch {
                 // It takes room and does no harm; the next backup tries it again.
-                tell("what somebody has deleted of cluster \(uid) cannot be removed: \(error)")
+                tell("cannot purge the deleted backups of earlier cluster \(uid): \(error)")
             }
         }
         return contents

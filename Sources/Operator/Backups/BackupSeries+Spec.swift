@@ -36,7 +36,7 @@ extension BackupSeries {
                     .store,
                     "nothing is mounted at \(point)",
                     at: folder,
-                    remedy: "mount it"
+                    remedy: "mount the backup volume"
                 )
             }
             let store = try storing { () throws(StoreError) in try FolderStore(folder) }
@@ -47,8 +47,8 @@ extension BackupSeries {
         guard let s3 = spec.store.s3 else {
             throw OperatorError(
                 .notFound,
-                "\(cluster.argument) has no place for backups",
-                remedy: "set spec.backup.store in the file that declares it"
+                "\(cluster.argument) has no backup store",
+                remedy: "set spec.backup.store in its spec file"
             )
         }
         if let file = s3.credentialsFile { try checkSecret(file) }
@@ -104,8 +104,8 @@ extension BackupSeries {
         throw OperatorError(
             .notFound,
             "\(store.place) has no backup \(name) of \(cluster)",
-            remedy: "`etcd-operator backup list \(cluster.argument)` shows those that are; a "
-                + "revision or a time such as 2026-11-22T10:15:00Z is another way"
+            remedy: "list the backups with `etcd-operator backup list \(cluster.argument)`, or "
+                + "specify a revision or a time such as 2026-11-22T10:15:00Z"
         )
     }
 }

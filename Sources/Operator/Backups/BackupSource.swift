@@ -32,7 +32,8 @@ struct BackupSource: Sendable {
         guard alarms.isEmpty || serving.count > record.voters.count / 2 else {
             throw OperatorError(
                 .refused,
-                "nobody knows whose data is right, so none is taken for a backup",
+                "cannot take a snapshot: a CORRUPT alarm is active, and no majority of voters is "
+                    + "healthy and free of the alarm",
                 remedy: "see `etcd-operator describe \(record.cluster.argument)`"
             )
         }
@@ -46,7 +47,7 @@ struct BackupSource: Sendable {
             if let reached, reached >= newest { chosen = (voter, look) }
         }
         guard let (voter, look) = chosen else {
-            throw OperatorError(.member, "no member of \(record.cluster) serves")
+            throw OperatorError(.member, "no member of \(record.cluster) is healthy")
         }
         return BackupSource(
             member: voter.name,
@@ -60,7 +61,7 @@ struct BackupSource: Sendable {
     }
 
     func refusal(_ error: EtcdClientError) -> OperatorError {
-        OperatorError(.member, "\(member) gives no snapshot: \(error)")
+        OperatorError(.member, "cannot get a snapshot from \(member): \(error)")
     }
 
     /// Asks the member whether the copy holds what it does, and another whether that has the same.
@@ -81,8 +82,8 @@ struct BackupSource: Sendable {
         guard own.compactRevision != copy.compactRevision || own.hash == copy.hash else {
             throw OperatorError(
                 .refused,
-                "the copy of \(member)'s database holds something else at revision \(revision) "
-                    + "than \(member) does"
+                "the snapshot of \(member) does not match the member's own hash at "
+                    + "revision \(revision)"
             )
         }
         for witness in witnesses {
@@ -92,8 +93,8 @@ struct BackupSource: Sendable {
             guard other.hash == own.hash else {
                 throw OperatorError(
                     .refused,
-                    "what \(member) holds at revision \(revision) is not confirmed: "
-                        + "\(witness.name) holds something else"
+                    "cannot confirm the snapshot of \(member): \(witness.name) has a different "
+                        + "hash at revision \(revision)"
                 )
             }
             return witness.name
@@ -134,7 +135,7 @@ extension BackupSource {
         guard tail.count == sumBytes, tail.elementsEqual(hash.finalize()) else {
             throw OperatorError(
                 .member,
-                "\(member) gave \(size) bytes of a snapshot whose checksum is not theirs"
+                "the snapshot from \(member) (\(size) bytes) does not match its checksum"
             )
         }
         hash.update(data: tail)

@@ -19,7 +19,7 @@ package enum ClusterSnapshot {
     package var name: String {
         switch self {
         case .past(let past): past.name
-        case .present: "what there is now"
+        case .present: "the current data"
         }
     }
 

@@ -7,7 +7,7 @@ extension Disk {
     ///
     /// - Parameters:
     ///   - size: Bytes that are still to be written.
-    ///   - action: As an error tells it: `spool a backup in`.
+    ///   - action: As an error tells it: `stage a backup in`.
     func checkRoom(for size: Int64, to action: String, _ folder: String) throws(DiskError) {
         let needed = size + DiskSpace.reserve.bytes
         let free = try freeSpace(folder)
@@ -16,7 +16,7 @@ extension Disk {
             .noSpace,
             action,
             folder,
-            reason: "\(Quantity(bytes: free).rounded) are free, and it takes "
+            reason: "not enough free space: have \(Quantity(bytes: free).rounded), need "
                 + Quantity(bytes: needed).rounded
         )
     }

@@ -24,7 +24,7 @@ package struct DrillJob: Sendable {
         self.state = state
         self.cluster = state.cluster(cluster)
         guard let record = try self.cluster.record(), record.phase == .bootstrapped else {
-            throw OperatorError(.notFound, "\(cluster) does not serve yet")
+            throw OperatorError(.notFound, "\(cluster) is not bootstrapped yet")
         }
         self.record = record
         drill = try RestoreDrill(
@@ -50,7 +50,7 @@ package struct DrillJob: Sendable {
         at moment: PastSnapshot.Moment?
     ) async throws(OperatorError) -> RestoreDrill.Outcome {
         try checkOwner(of: cluster.path, on: cluster.disk)
-        let lock = try place.hold("another process restores backups of \(cluster.name) already")
+        let lock = try place.hold("a restore drill of \(cluster.name) is already in progress")
         defer { lock.release() }
         // Members come first, whoever has asked for this.
         ToolRunner.lower(to: 19)
@@ -70,7 +70,7 @@ package struct DrillJob: Sendable {
             }
             // That another moment can be had back says nothing about the newest.
             if moment?.isLatest ?? true || cluster.backups.drill == nil { try save(seen) }
-            guard let last else { fatalError("nothing was restored") }
+            guard let last else { fatalError("the restore drill restored nothing") }
             return last
         } catch {
             // A moment that somebody has mistyped says nothing about those that there are.
@@ -113,7 +113,7 @@ package struct DrillJob: Sendable {
     private func pasts(
         _ moment: PastSnapshot.Moment?
     ) throws(OperatorError) -> [PastSnapshot] {
-        tell("looking for what can be gone back to")
+        tell("listing restore points")
         let spec = record.accepted.spec.backup
         let series = try BackupSeries(of: cluster.name, spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }

@@ -6,7 +6,7 @@ final class Pace: Sendable {
     private let last = Mutex<Duration?>(nil)
     private static let pause = Duration.milliseconds(500)
 
-    /// `storing 12.0 MiB of 40.0 MiB`; nil when something was told a moment ago.
+    /// `storing and verifying 12.0 MiB of 40.0 MiB`; nil when something was told a moment ago.
     ///
     /// - Parameter total: Nil where nobody knows how much there will be.
     func text(_ what: String, _ done: Int64, of total: Int64?) -> String? {

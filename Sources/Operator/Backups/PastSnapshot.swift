@@ -35,8 +35,8 @@ package struct PastSnapshot {
             guard wanted.backup != "latest" else {
                 throw OperatorError(
                     .notFound,
-                    "nothing is saved after the latest, so there is no latest+\(distance)",
-                    remedy: "name the backup: NAME+\(distance)"
+                    "latest+\(distance) does not exist: latest is the last revision backed up",
+                    remedy: "specify a backup by name: NAME+\(distance)"
                 )
             }
             var restore = wanted
@@ -108,7 +108,7 @@ package struct PastSnapshot {
             }
         }
         for part in target?.deltas ?? [] {
-            tell("reading changes up to revision \(part.last)")
+            tell("reading delta log segments up to revision \(part.last)")
             _ = try storing { () throws(StoreError) in try series.fetch(part, ring) }
         }
     }
@@ -130,7 +130,7 @@ package struct PastSnapshot {
         let file = try onDisk { () throws(DiskError) in
             // What somebody has left there would count as changes of this cluster.
             guard try disk.status(work) == nil else {
-                throw DiskError(.alreadyExists, "create", work, reason: "it is there already")
+                throw DiskError(.alreadyExists, "create", work, reason: "it already exists")
             }
             let size = backup.snapshot.size
             try disk.checkRoom(for: size, to: "fetch \(backup.name) to", Path.parent(of: path))

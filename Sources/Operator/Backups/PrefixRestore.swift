@@ -54,7 +54,7 @@ package struct PrefixRestore {
         // First, for the store may take its time: what is written after the other copy stays.
         try await past.write(to: then, tell: tell)
         endpoint = try await present.write(to: now, tell: tell)
-        tell("comparing")
+        tell("comparing keys")
         let reader = try SnapshotReader(memberBinary: nil)
         changes = try await reader.difference(now, then, prefix: prefix, asJSON: true)
         if let removed = try countOfRemovals() {
@@ -92,14 +92,15 @@ package struct PrefixRestore {
         do throws(EtcdClientError) {
             count = try await client.range(request).count
         } catch {
-            throw OperatorError(.member, "\(error)", remedy: "try it again")
+            throw OperatorError(.member, "\(error)", remedy: "try again")
         }
         await client.close()
         guard removed < count else {
             throw OperatorError(
                 .refused,
-                "no key began with \(prefix) then, so all that do now would go: \(removed)",
-                remedy: "if that is meant, `etcdctl del --prefix` does it"
+                "no key had prefix \(prefix) at that point in time, so the restore would only "
+                    + "delete keys (\(removed))",
+                remedy: "to delete them, use `etcdctl del --prefix`"
             )
         }
     }
@@ -203,8 +204,8 @@ package struct PrefixRestore {
             if limits.contains(where: { text.contains($0) }) { return .tooLarge }
             throw OperatorError(
                 .member,
-                "some keys are not what they were yet: \(error)",
-                remedy: "run it again, which does the rest"
+                "some keys were not restored: \(error)",
+                remedy: "run the command again to restore the rest"
             )
         }
     }
@@ -228,7 +229,7 @@ package struct ChangeReader {
                 rest = rest[(end + 1)...]
                 guard let change = try? JSON.decode(PrefixRestore.Change.self, from: line) else {
                     let text = String(decoding: line.prefix(300), as: UTF8.self)
-                    throw OperatorError(.process, "what has changed cannot be read: \(text)")
+                    throw OperatorError(.process, "cannot parse the snapshot diff: \(text)")
                 }
                 return change
             }
@@ -251,7 +252,7 @@ extension PrefixRestore.Change: CustomStringConvertible {
     /// On one line, and without orders to a terminal.
     package var description: String {
         let name = String(decoding: key, as: UTF8.self).debugDescription.dropFirst().dropLast()
-        return "\(change) \(name)\(isLeased ? " (has or had a lease, and stays)" : "")"
+        return "\(change) \(name)\(isLeased ? " (skipped: has or had a lease)" : "")"
     }
 }
 
@@ -264,13 +265,13 @@ extension PrefixRestore.Outcome {
 }
 
 extension PrefixRestore.Outcome: CustomStringConvertible {
-    /// `put back: 12, removed: 1, left as they are: 2 written meanwhile, 3 with a lease`
+    /// `restored: 12, deleted: 1, skipped: 2 modified concurrently, 3 with a lease`
     package var description: String {
         var left: [String] = []
-        if changed > 0 { left.append("\(changed) written meanwhile") }
+        if changed > 0 { left.append("\(changed) modified concurrently") }
         if leased > 0 { left.append("\(leased) with a lease") }
         if tooLarge > 0 { left.append("\(tooLarge) larger than spec.settings.maxRequestBytes") }
-        let rest = left.isEmpty ? "" : ", left as they are: " + left.joined(separator: ", ")
-        return "put back: \(restored), removed: \(removed)\(rest)"
+        let rest = left.isEmpty ? "" : ", skipped: " + left.joined(separator: ", ")
+        return "restored: \(restored), deleted: \(removed)\(rest)"
     }
 }

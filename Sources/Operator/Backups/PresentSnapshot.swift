@@ -9,7 +9,7 @@ package struct PresentSnapshot {
 
     package init(of cluster: ClusterDirectory) throws(OperatorError) {
         guard let record = try cluster.record(), record.phase == .bootstrapped else {
-            throw OperatorError(.notFound, "\(cluster.name) does not serve yet")
+            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
         }
         self.cluster = cluster
         self.record = record
@@ -29,7 +29,7 @@ package struct PresentSnapshot {
         let disk = FileDisk()
         let folder = Path.parent(of: path)
         let copy = try onDisk { () throws(DiskError) in
-            try disk.checkRoom(for: source.dbSize, to: "copy the present to", folder)
+            try disk.checkRoom(for: source.dbSize, to: "save a snapshot in", folder)
             return try disk.open(path, .create)
         }
         defer { copy.close() }

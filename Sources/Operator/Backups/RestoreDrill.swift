@@ -86,15 +86,15 @@ package final class RestoreDrill: Sendable {
         try checkRoom(for: past, in: folder)
         let path = folder + "/past.db"
         try await past.write(to: path, memberBinary: memberBinary, tell: tell)
-        tell("reading what \(past.name) holds")
+        tell("checking \(past.name)")
         let facts = try await snapshots.facts(of: path)
         if past.target == nil, facts.hash != past.backup.hash {
             throw OperatorError(
                 .damaged,
-                "\(past.name) holds something else than it did when it was taken"
+                "\(past.name) does not match the hash in its manifest"
             )
         }
-        tell("restoring \(past.name) into a member that serves nobody")
+        tell("restoring \(past.name) into a temporary member")
         // With all that has changed since the backup it may be far larger than that.
         try onDisk { () throws(DiskError) in
             let size = try FileDisk().status(path)?.size ?? 0
@@ -161,7 +161,11 @@ package final class RestoreDrill: Sendable {
     ) async throws(OperatorError) {
         let running = process.withLock { $0 }
         guard let running, await member.revision(of: running, members) != nil else {
-            throw OperatorError(.process, "a member does not serve what \(name) holds", at: log)
+            throw OperatorError(
+                .process,
+                "the member restored from \(name) did not become healthy",
+                at: log
+            )
         }
         let client = EtcdClient(
             endpoint: member.clientURL,
@@ -172,11 +176,15 @@ package final class RestoreDrill: Sendable {
             difference = try await RestoreDrill.difference(client, facts)
         } catch {
             await client.close()
-            throw OperatorError(.member, "the member that has \(name) fails: \(error)", at: log)
+            throw OperatorError(
+                .member,
+                "a request to the member restored from \(name) failed: \(error)",
+                at: log
+            )
         }
         await client.close()
         if let difference {
-            throw OperatorError(.damaged, "a member that was restored from \(name) \(difference)")
+            throw OperatorError(.damaged, "the member restored from \(name) \(difference)")
         }
     }
 
@@ -191,18 +199,19 @@ package final class RestoreDrill: Sendable {
         // It reads all that there is.
         let hash = try await client.hashKV(revision: asked, timeout: .minutes(10))
         guard hash.hash == facts.hash, hash.compactRevision == facts.compactRevision else {
-            return "has other data: HashKV \(hash.hash) at revision \(revision), not \(facts.hash)"
+            return "has HashKV \(hash.hash) at revision \(revision), expected \(facts.hash)"
         }
         var everything = RangeRequest()
         (everything.key, everything.rangeEnd) = (Data([0]), Data([0]))
         everything.revision = revision
         everything.countOnly = true
         let count = try await client.range(everything, timeout: .minutes(10)).count
-        guard count == facts.keys else { return "has \(count) keys, not \(facts.keys)" }
+        guard count == facts.keys else { return "has \(count) keys, expected \(facts.keys)" }
         var write = PutRequest()
         (write.key, write.value) = (Data("drill".utf8), Data("passed".utf8))
         let written = try await client.put(write).header.revision
         // Leases that have ended since have made revisions too.
-        return written > revision ? nil : "writes revision \(written) after \(revision)"
+        return written > revision
+            ? nil : "wrote revision \(written), expected more than \(revision)"
     }
 }

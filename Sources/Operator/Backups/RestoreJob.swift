@@ -75,7 +75,7 @@ package struct RestoreJob: Sendable {
     private var place: WorkPlace { cluster.restorePlace }
 
     package func run(_ wanted: ClusterSpec.Restore) async throws(OperatorError) {
-        let lock = try place.hold("another process prepares a restore already")
+        let lock = try place.hold("another process is already preparing a restore")
         defer { lock.release() }
         var prepared = PreparedRestore(wanted, tried: clocks.wallNow())
         if let last = cluster.preparedRestore(), last.answers(wanted),
@@ -116,7 +116,7 @@ package struct RestoreJob: Sendable {
         _ prepared: inout PreparedRestore
     ) async throws(OperatorError) {
         let record = try cluster.record()
-        place.tell("looking for what the cluster goes on from")
+        place.tell("locating the restore source")
         let (source, past) = try RestoreSearch(state, cluster).source(of: wanted, record)
         if case .nothing = source { return }
         prepared.past = past
@@ -138,12 +138,12 @@ package struct RestoreJob: Sendable {
             // What a store gives was compared with what it got.
             prepared.hasHash = try SnapshotTrailer.isThere(in: target, isRight: expected != nil)
         }
-        place.tell("reading what \(prepared.source) holds")
+        place.tell("checking \(prepared.source)")
         var facts = try await snapshots.facts(of: path)
         if let expected, expected != facts.hash {
             throw OperatorError(
                 .damaged,
-                "\(prepared.source) holds something else than it did when it was taken"
+                "\(prepared.source) does not match the hash in its manifest"
             )
         }
         if case .backup(let backup, let series, let spec, let target?) = source {
@@ -152,7 +152,7 @@ package struct RestoreJob: Sendable {
                 place.tell($0)
             }
             facts = try await snapshots.facts(of: path)
-            prepared.source = "\(target.name), by \(backup.name)"
+            prepared.source = "\(target.name), based on \(backup.name)"
         }
         prepared.revision = facts.hashRevision
         prepared.snapshot = "restore/\(name)"
@@ -222,7 +222,7 @@ package struct RestoreJob: Sendable {
             } catch {
                 // The store remembers it, so that `latest` is another the next time.
                 if error.code == .damaged {
-                    place.tell("reading \(backup.name) again, since it is damaged")
+                    place.tell("rereading \(backup.name) to confirm that it is damaged")
                     _ = try? series.verify(backup, in: BackupSeries.Contents(), ring)
                 }
                 throw error
@@ -264,7 +264,7 @@ package struct RestoreJob: Sendable {
         } catch {
             throw OperatorError(state: error)
         }
-        place.tell("reading what \(data) holds")
+        place.tell("creating a snapshot from \(data)")
         let copy = SurvivorCopy(
             folder: work,
             data: work + "/data",
@@ -292,9 +292,9 @@ package struct RestoreJob: Sendable {
         if case .etcd(_, let binary)? = try cluster.resource()?.spec.engine { return binary }
         throw OperatorError(
             .refused,
-            "a real etcd has written it, and this cluster has no program of that kind",
+            "the data directory was written by etcd, but this cluster has no etcd binary",
             at: data,
-            remedy: "name its database instead, \(database)"
+            remedy: "restore from its database file instead: \(database)"
         )
     }
 

@@ -50,8 +50,9 @@ struct RestoreSearch {
                 }
                 throw OperatorError(
                     .store,
-                    "nobody can tell whether restore \(wanted.id) was carried out before: \(error)",
-                    remedy: "or take spec.backup.store out until the cluster has begun with \(file)"
+                    "cannot determine whether restore \(wanted.id) has already run: \(error)",
+                    remedy: "alternatively, remove spec.backup.store until the cluster has been "
+                        + "restored from \(file)"
                 )
             }
             if wanted.id == formerLife { return (.nothing, nil) }
@@ -79,7 +80,7 @@ struct RestoreSearch {
             let data = hasFolder ? file + "/data" : file
             // Anything else would be copied whole before somebody looks into it.
             guard try cluster.disk.status(data + "/member/wal")?.isDirectory == true else {
-                let reason = "it is no member's data directory"
+                let reason = "not a member data directory"
                 throw DiskError(.notFound, "restore from", data, reason: reason)
             }
             return .data(data)
@@ -114,7 +115,7 @@ struct RestoreSearch {
         }
         let writer = try storing { () throws(StoreError) in try series.writer(of: last) }
         guard WriterPlace(writer)?.isLike(cluster.writerPlace) == true else {
-            let why = "they were taken on another machine, or in another folder"
+            let why = "they were taken on another machine or from another state directory"
             throw unclear(why, series, wanted)
         }
         let spec = try spec()
@@ -128,28 +129,28 @@ struct RestoreSearch {
         _ series: BackupSeries,
         _ wanted: ClusterSpec.Restore
     ) -> OperatorError {
-        let past = "there are backups of a cluster \(series.cluster)"
+        let past = "found existing backups of a cluster named \(series.cluster)"
         let (what, other) =
             if wanted.id == formerLife {
-                (past, "begin with nothing by spec.healing.dataLoss.policy: Never")
+                (past, "set spec.healing.dataLoss.policy to Never to start empty")
             } else {
                 (
-                    "\(past), which had restore \(wanted.id) behind it",
-                    "give this restore another id"
+                    "\(past), which had already run restore \(wanted.id)",
+                    "give this restore a different id"
                 )
             }
         return OperatorError(
             .refused,
             "\(what), and \(why)",
             at: series.store.place,
-            remedy: "go on from the newest with `etcd-operator restore "
+            remedy: "restore the newest backup with `etcd-operator restore "
                 + "\(series.cluster.argument)`, or \(other)"
         )
     }
 
     private func spec() throws(OperatorError) -> ClusterSpec.Backup {
         guard let spec = try cluster.resource()?.spec.backup else {
-            throw OperatorError(.notFound, "\(cluster.name) is not known")
+            throw OperatorError(.notFound, "cluster \(cluster.name) not found")
         }
         return spec
     }
@@ -185,13 +186,13 @@ struct RestoreSearch {
         let contents = try storing { () throws(StoreError) in try series.contents() }
         let uid = other == nil ? try cluster.record()?.uid : nil
         guard let backup = contents.backup(name, of: uid) else {
-            let why = contents.problems[name].map { "cannot be used: \($0)" } ?? "is not there"
+            let why = contents.problems[name].map { "cannot be used: \($0)" } ?? "not found"
             throw OperatorError(
                 .notFound,
                 "backup \(name) of \(series.cluster) \(why)",
                 at: series.store.place,
                 remedy:
-                    "`etcd-operator backup list \(series.cluster.argument)` shows those that are"
+                    "list the backups with `etcd-operator backup list \(series.cluster.argument)`"
             )
         }
         // Nobody has asked for this restore, so nobody has said that a namesake's will do.
@@ -199,8 +200,9 @@ struct RestoreSearch {
             let what = "\(series.store.place) has no backup of this cluster, only of others with "
             throw OperatorError(
                 .notFound,
-                what + "its name",
-                remedy: "name one: `etcd-operator restore \(series.cluster.argument) --to BACKUP`"
+                what + "the same name",
+                remedy:
+                    "choose one with `etcd-operator restore \(series.cluster.argument) --to BACKUP`"
             )
         }
         let past = other == nil ? FormerLives(of: backup, in: contents) : nil
@@ -243,7 +245,7 @@ struct RestoreSearch {
         }
         let ring = try spec().keyRing()
         for part in try onDisk({ () throws(DiskError) in try log.waiting() }) {
-            cluster.restorePlace.tell("storing changes up to revision \(part.last)")
+            cluster.restorePlace.tell("storing delta log segments up to revision \(part.last)")
             let packed = try onDisk { () throws(DiskError) in try log.packed(part) }
             let sealed = part.sealed(packed, ring, of: cluster.name)
             try storing { () throws(StoreError) in try series.add(sealed.part, sealed.packed) }

@@ -84,7 +84,7 @@ struct SnapshotReader: SnapshotTools {
             guard error.code == .process, error.what.contains("there is no key") else {
                 throw error
             }
-            throw OperatorError(.notFound, "there was no key \(key)")
+            throw OperatorError(.notFound, "key \(key) not found in the snapshot")
         }
     }
 
@@ -115,7 +115,7 @@ struct SnapshotReader: SnapshotTools {
         let output = try await runner.run(program, arguments, log: path + ".log")
         guard let line = output.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
             let facts = try? JSON.decode(SnapshotFacts.self, from: Array(line.utf8))
-        else { throw OperatorError(.process, "the snapshot cannot be read: \(output.suffix(300))") }
+        else { throw OperatorError(.process, "cannot read the snapshot: \(output.suffix(300))") }
         return facts
     }
 }

@@ -23,7 +23,12 @@ enum SnapshotTrailer {
                     : file.read(at: size - bytes, count: Int(bytes))
                         .elementsEqual(sum(of: file, size - bytes))
             else {
-                throw DiskError(.other, "use", file.path, reason: "it is no whole snapshot file")
+                throw DiskError(
+                    .other,
+                    "use",
+                    file.path,
+                    reason: "the snapshot file is truncated or damaged"
+                )
             }
             return true
         } catch {

@@ -30,7 +30,7 @@ struct WorkPlace: Sendable {
     /// The same, for whoever cannot go on without it.
     func hold(_ others: @autoclosure () -> String) throws(OperatorError) -> any DiskLock {
         if let lock = try onDisk({ () throws(DiskError) in try enter() }) { return lock }
-        throw OperatorError(.locked, others(), at: path, remedy: "wait for its end")
+        throw OperatorError(.locked, others(), at: path, remedy: "wait for it to finish")
     }
 
     /// What is being done; nil when nobody does anything.
@@ -41,7 +41,7 @@ struct WorkPlace: Sendable {
         } catch {
             guard error.kind == .locked else { return nil }
             let bytes = try? disk.read(path + "/progress", maxSize: 4096)
-            return bytes.map { String(decoding: $0, as: UTF8.self) } ?? "beginning"
+            return bytes.map { String(decoding: $0, as: UTF8.self) } ?? "starting"
         }
     }
 

@@ -12,7 +12,7 @@ extension Executor {
         let what = names.isEmpty ? "a voter is missing" : "the data of \(names) is lost"
         let voters = presumedVoters(record, seen).map(\.name)
         try changeMembers(&record) { record in
-            let why = "\(what), and the others are no quorum"
+            let why = "\(what), and the remaining members cannot form a quorum"
             record.recovery = Recovery(why: why, at: clocks.wallNow())
             // Once those are stopped who wait for them nobody could tell any more.
             record.keepVotes(of: voters)
@@ -21,7 +21,7 @@ extension Executor {
 
     func cancelRecovery(_ record: inout ClusterRecord) throws(OperatorError) -> Outcome {
         guard try clearSeed(record), try clearWork() else {
-            return .notYet("a process of the recovery has to end")
+            return .notYet("a recovery process has not exited yet")
         }
         try changeMembers(&record) { record in
             // It may be asked for again: nothing was changed.
@@ -108,7 +108,7 @@ extension Executor {
             // What was observed may have changed since: the last look is the one that counts.
             let state = files.state(in: record)
             guard state == member.directory else {
-                let what = "\(member.name)'s directory is not as it was a moment ago"
+                let what = "\(member.name)'s directory changed since it was last observed"
                 return .notYet("\(what) (\(state))")
             }
             guard state == .intact else { continue }
@@ -129,17 +129,19 @@ extension Executor {
                 if case .disk(let cause) = error { throw OperatorError(state: cause) }
                 // It is one of the lost ones: the next pass counts again.
                 try files.mark(damage: "\(error)")
-                return .notYet("\(member.name)'s log is damaged: \(error)")
+                return .notYet("\(member.name)'s WAL is damaged: \(error)")
             }
         }
         guard let best else {
-            guard record.recovery?.restore != nil else { return .notYet("no survivor is left") }
+            guard record.recovery?.restore != nil else {
+                return .notYet("no surviving member is left")
+            }
             let place = place(for: record)
             try changeMembers(&record) { record in
                 record.recovery?.source = place
                 record.recovery?.phase = .building
             }
-            return .changed(from: "no member has any data", to: "nothing is to be saved")
+            return .changed(from: "no member has any data", to: "no safety backup is needed")
         }
         let source = Recovery.Source(
             survivor: best.name,
@@ -154,8 +156,8 @@ extension Executor {
         }
         return .changed(
             from: seen.members.map { "\($0.name): \($0.directory)" }.joined(separator: ", "),
-            to: "\(best.name), whose log ends with \(best.survivor.last)"
-                + (best.rank == 0 ? "; its data is in doubt, and there is no other" : "")
+            to: "\(best.name), whose WAL ends at \(best.survivor.last)"
+                + (best.rank == 0 ? "; its data is suspect, but no other member survived" : "")
         )
     }
 
@@ -201,9 +203,10 @@ extension Executor {
             guard free.bytes - DiskSpace.reserve.bytes < needed.bytes else { return }
             throw DiskError(
                 .noSpace,
-                "copy what the survivor has to",
+                "copy the surviving member's data to",
                 directory.path,
-                reason: "\(free) are free, and it takes \(needed) and \(DiskSpace.reserve) more"
+                reason: "not enough free space: have \(free), need \(needed) plus a reserve of "
+                    + "\(DiskSpace.reserve)"
             )
         } catch {
             throw OperatorError(state: error)
@@ -215,12 +218,14 @@ extension Executor {
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
         guard let source = record.recovery?.source, let member = record.member(source.survivor)
-        else { throw OperatorError(.state, "no survivor was chosen", at: directory.path) }
-        guard try clearWork() else { return .notYet("a process of the attempt before has to end") }
+        else { throw OperatorError(.state, "no surviving member was selected", at: directory.path) }
+        guard try clearWork() else {
+            return .notYet("a process from the previous attempt has not exited yet")
+        }
         let original = directory.member(source.survivor)
         let state = original.state(in: record)
         guard state == .intact else {
-            let why = "its directory is not as it was (\(state))"
+            let why = "its directory has changed (\(state))"
             return try chooseAnother(than: source.survivor, &record, because: why)
         }
         try original.claimToMove()?.release()
@@ -248,7 +253,7 @@ extension Executor {
             }
             guard error.code == .damaged else { throw error }
             // Its log was whole, but not its store: another may know as much.
-            try original.mark(damage: "cannot be salvaged: \(error.what)")
+            try original.mark(damage: "cannot snapshot its data: \(error.what)")
             return try chooseAnother(than: source.survivor, &record, because: "\(error)")
         }
         // The state directory may be moved before it is used.
@@ -272,7 +277,7 @@ extension Executor {
         // Rule 7: all that was acknowledged should be there.
         let lack =
             last > result.revision
-            ? "; the cluster was at \(last), and nobody here has what came since" : ""
+            ? "; the cluster had reached revision \(last), but no member has the later writes" : ""
         return .changed(
             from: "\(source.survivor): index \(source.lastIndex) of term \(source.lastTerm)",
             to: "a snapshot at revision \(result.revision)\(lack)"
@@ -296,7 +301,7 @@ extension Executor {
             record.recovery?.source = nil
             record.recovery?.failedSalvages = nil
         }
-        return .changed(from: survivor, to: "another survivor; \(why)")
+        return .changed(from: survivor, to: "another surviving member; \(why)")
     }
 
     /// What the members held may be the very reason for a restore, and crash whatever opens it.
@@ -327,12 +332,14 @@ extension Executor {
                     && directory.member(member.name).state(in: known) == .intact
             }
             guard hasAnother || seen.hasSubstitute(for: known) else { return nil }
-            try directory.member(survivor).mark(damage: "cannot be salvaged: \(error.what)")
+            try directory.member(survivor).mark(
+                damage: "cannot snapshot its data: \(error.what)"
+            )
             return try chooseAnother(than: survivor, &record, because: "\(error)")
         }
         return .changed(
             from: recovery.source?.survivor ?? "",
-            to: "no snapshot of it; its directory will be in the trash as it is (\(error))"
+            to: "no snapshot; its directory will be moved to the trash unchanged (\(error))"
         )
     }
 
@@ -342,10 +349,16 @@ extension Executor {
             let survivor = record.member(source.survivor),
             // What it is known to come up with.
             let launch = survivor.lastGood ?? survivor.launch
-        else { throw OperatorError(.state, "nothing was salvaged", at: directory.path) }
+        else {
+            throw OperatorError(
+                .state,
+                "the recovery has no snapshot to start from",
+                at: directory.path
+            )
+        }
         let files = directory.member(member.name)
         guard try clearSeed(record) else {
-            return .notYet("a process of the attempt before has to end")
+            return .notYet("a process from the previous attempt has not exited yet")
         }
         var next = record
         next.succeed(with: member, clusterID: clusterID, token: source.token)
@@ -381,12 +394,12 @@ extension Executor {
         let before = record.clusterID
         try changeMembers(&record) { $0 = successor }
         let doubts =
-            "; \(source.undecided) entries of which the survivor did not know whether they were "
-            + "committed are kept, entries that only lost members had are gone"
+            "; log entries not known to be committed were kept (\(source.undecided)); "
+            + "entries held only by the lost members are gone"
         return .changed(
             from: "cluster \(before)",
-            to: "cluster \(clusterID) of \(member.name), from revision "
-                + "\(salvaged.revision + salvaged.bump) on"
+            to: "cluster \(clusterID) with member \(member.name), starting at revision "
+                + "\(salvaged.revision + salvaged.bump)"
                 + (record.recovery?.restore == nil ? doubts : "")
         )
     }
@@ -415,7 +428,7 @@ extension Executor {
         guard isEnough else { return nil }
         return .changed(
             from: restore.source,
-            to: "what the survivor has, up to revision \(salvaged.revision) (\(error))"
+            to: "the surviving member's data, up to revision \(salvaged.revision) (\(error))"
         )
     }
 
@@ -443,7 +456,7 @@ extension Executor {
         let when = clocks.wallNow()
         let anew =
             recovery.restore.map { retirement(by: $0.id) }
-            ?? "was built anew from \(recovery.source?.survivor ?? "its survivor")"
+            ?? "was recovered from \(recovery.source?.survivor ?? "a surviving member")"
         for name in recovery.retiring {
             let isUnread =
                 recovery.restore != nil && recovery.salvaged == nil
@@ -458,7 +471,7 @@ extension Executor {
             try files.discard(at: when.fileName, of: record)
         }
         if recovery.restore != nil { try keepSafetyBackup(of: recovery, record) }
-        guard try clearWork() else { return .notYet("a process of the recovery has to end") }
+        guard try clearWork() else { return .notYet("a recovery process has not exited yet") }
         try onDisk { () throws(DiskError) in
             try directory.disk.removeAll(directory.path + "/restore")
         }

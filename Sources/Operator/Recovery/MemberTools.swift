@@ -33,7 +33,12 @@ package struct MemberTools: RecoveryTools {
         )
         guard let line = output.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
             let result = try? JSON.decode(SalvageResult.self, from: Array(line.utf8))
-        else { throw OperatorError(.process, "salvage told nothing: \(output.suffix(300))") }
+        else {
+            throw OperatorError(
+                .process,
+                "`snapshot salvage` printed no result: \(output.suffix(300))"
+            )
+        }
         return Recovery.Salvaged(
             snapshot: snapshot,
             hasHash: true,
@@ -56,7 +61,11 @@ package struct MemberTools: RecoveryTools {
             try WAL.raiseCommit(on: disk, directory: copy.data + "/member/wal")
         } catch {
             if case .disk(let cause) = error { throw OperatorError(state: cause) }
-            throw OperatorError(.damaged, "the log cannot be continued: \(error)", at: copy.data)
+            throw OperatorError(
+                .damaged,
+                "cannot advance the WAL's commit index: \(error)",
+                at: copy.data
+            )
         }
         let member = LoneMember(copy.name, on: copy.data)
         let log = copy.folder + "/forced.log"
@@ -73,7 +82,7 @@ package struct MemberTools: RecoveryTools {
                     let cause = ExitCause(.code(1), log: words, data: copy.data, on: disk)
                     throw OperatorError(
                         cause.saysDataIsLost ? .damaged : .process,
-                        "etcd does not serve what the survivor has",
+                        "etcd did not become healthy on a copy of the surviving member's data",
                         at: log
                     )
                 }

@@ -53,7 +53,7 @@ struct ToolRunner: Sendable {
         guard result == 0 else {
             throw OperatorError(
                 .process,
-                "there is no pipe: \(systemMessage(-result))",
+                "cannot create a pipe: \(systemMessage(-result))",
                 at: program
             )
         }
@@ -66,7 +66,7 @@ struct ToolRunner: Sendable {
         let command = ([program] + arguments).joined(separator: " ")
         // More than a pipe holds is never written to the end, and has this for an answer as well.
         guard await process.waitForEnd(atMost: limit) else {
-            throw OperatorError(.process, "`\(command)` did not end within \(limit.text)")
+            throw OperatorError(.process, "`\(command)` did not exit within \(limit.text)")
         }
         var bytes = [UInt8](repeating: 0, count: 64 << 10)
         let count = unsafe read(words, &bytes, bytes.count)
@@ -104,7 +104,7 @@ struct ToolRunner: Sendable {
         guard id > 0 else {
             throw OperatorError(
                 .binaryMissing,
-                "the program cannot be executed: \(systemMessage(-id))",
+                "cannot execute the binary: \(systemMessage(-id))",
                 at: program
             )
         }
@@ -156,7 +156,7 @@ final class ToolProcess: Sendable {
         guard descriptor >= 0 else {
             throw OperatorError(
                 .process,
-                "process \(id) cannot be held: \(systemMessage(-descriptor))"
+                "cannot open a pidfd for process \(id): \(systemMessage(-descriptor))"
             )
         }
         let ended = Latch()
@@ -210,7 +210,7 @@ final class ToolProcess: Sendable {
         if await hasEnded(within: patience) { return }
         _ = clinux_pidfd_signal(descriptor, SIGKILL)
         guard await hasEnded(within: .seconds(10)) else {
-            throw OperatorError(.process, "a process does not end, not even when killed")
+            throw OperatorError(.process, "a child process did not exit after SIGKILL")
         }
     }
 

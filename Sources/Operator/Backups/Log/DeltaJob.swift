@@ -31,10 +31,10 @@ package struct DeltaJob: Sendable {
 
     package func run() async throws(OperatorError) {
         guard let record = try cluster.record(), record.phase == .bootstrapped else {
-            throw OperatorError(.notFound, "\(cluster.name) does not serve yet")
+            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
         }
         let lock = try directory.place.hold(
-            "another process saves the changes of \(cluster.name) already"
+            "another process is already writing the delta log of \(cluster.name)"
         )
         defer { lock.release() }
         do throws(OperatorError) {
@@ -87,7 +87,7 @@ package struct DeltaJob: Sendable {
             case .lost(let next, let why):
                 // Who refuses once does so again.
                 losses = next > starts[0] ? 0 : losses + 1
-                if losses == 10 { throw OperatorError(.member, "nobody tells of changes: \(why)") }
+                if losses == 10 { throw OperatorError(.member, "cannot watch any member: \(why)") }
                 starts = [next] + starts.filter { $0 > next }
                 try? await Task.sleep(for: .seconds(1))
             case .flaw(let flaw) where starts.count > 1:
@@ -97,7 +97,10 @@ package struct DeltaJob: Sendable {
             case .flaw(let flaw):
                 try writer.ask(forFull: flaw.description)
                 guard let present else {
-                    throw OperatorError(.refused, "the log of changes begins anew: \(flaw)")
+                    throw OperatorError(
+                        .refused,
+                        "the delta log must restart from a new full backup: \(flaw)"
+                    )
                 }
                 // What follows that backup may be compacted as well before the store has it: from
                 // now on all is saved while it is taken.
@@ -112,8 +115,8 @@ package struct DeltaJob: Sendable {
 
     private static let crowded = OperatorError(
         .store,
-        "there is no room for more changes that wait for the store",
-        remedy: "see that it takes them before the cluster compacts what comes now"
+        "the local queue of delta log segments waiting for upload is full",
+        remedy: "fix the backup store before the cluster compacts the newer revisions"
     )
 
     /// Nil where nobody answers.

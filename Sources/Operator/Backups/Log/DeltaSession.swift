@@ -71,7 +71,7 @@ struct DeltaSession: Sendable {
     private static let mostHeld: Int64 = 128 << 20
 
     private func watch() async -> End {
-        var why = "the member has ended the watch"
+        var why = "the member closed the watch"
         do throws(EtcdClientError) {
             var stream = try await client.watchEverything(from: start).get()
             while let answer = try await stream.next().get() {
@@ -110,7 +110,7 @@ struct DeltaSession: Sendable {
                 }
                 // Without reads nothing can be saved, and all that comes would be held.
                 if monotonicNow() - answered >= .seconds(60) {
-                    return .lost(await collector.saved + 1, "the member answers no reads")
+                    return .lost(await collector.saved + 1, "the member does not respond to reads")
                 }
                 for lease in await collector.unknownLeases {
                     // Whoever does not answer once would hold up all that is to be saved.
@@ -149,10 +149,10 @@ struct DeltaSession: Sendable {
     private func turnedBack(_ moment: Moment) -> OperatorError {
         OperatorError(
             .refused,
-            "\(cluster.name) is at revision \(moment.revision), and \(start - 1) is saved: its "
-                + "disks were put back to an earlier state",
-            remedy: "take a backup, and give its name to `etcd-operator restore "
-                + "\(cluster.name.argument) --to`: with that the log begins anew"
+            "\(cluster.name) is at revision \(moment.revision), but revision \(start - 1) is "
+                + "already backed up: its disks were reverted to an earlier state",
+            remedy: "take a backup and pass its name to `etcd-operator restore "
+                + "\(cluster.name.argument) --to` to start a new delta log"
         )
     }
 

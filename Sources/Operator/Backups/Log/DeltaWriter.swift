@@ -62,7 +62,7 @@ final class DeltaWriter: Sendable {
         guard let fence = memory.fence, fence.lineage == lineage, !fulls.isEmpty,
             contents == nil || contents?.epochs[lineage] == fence.epoch
         else {
-            let why = "the log of \(cluster.name) begins with a full backup"
+            let why = "the delta log of \(cluster.name) needs a full backup to start from"
             // The planner knows one that the store has lost since, and would try this for ever.
             var seen = directory.observation(of: record)
             (seen.needsFull, seen.need) = (why, .random(in: 0...UInt32.max))
@@ -118,7 +118,7 @@ final class DeltaWriter: Sendable {
     func begin(at revision: Int64, after flaw: DeltaBuilder.Flaw) {
         state.withLock { state in
             state.seen.first = revision - 1
-            state.seen.gap = "\(flaw): the log goes on at revision \(revision)"
+            state.seen.gap = "\(flaw); the delta log resumes at revision \(revision)"
             state.seen.gapTime = wallNow()
             state.previous = DeltaObject.none
         }
@@ -143,7 +143,7 @@ final class DeltaWriter: Sendable {
         do {
             content = try delta.serializedBytes()
         } catch {
-            throw OperatorError(.process, "a delta cannot be encoded: \(error)")
+            throw OperatorError(.process, "cannot encode a delta log segment: \(error)")
         }
         let ring = try spec.keyRing()
         let part = DeltaObject(

@@ -27,7 +27,7 @@ package struct LogStart: Hashable, Sendable {
     ) {
         // Revisions only grow, and clocks may be set back.
         guard let newest = fulls.max(by: { $0.revision < $1.revision }) else {
-            fatalError("a log begins with a full backup")
+            fatalError("a delta log requires a full backup")
         }
         let full = newest.revision
         let own = ((stored ?? []) + waiting).sorted { $0.last < $1.last }
@@ -69,7 +69,7 @@ extension LogObservation {
         if let full = fulls.filter({ $0 >= begin - 1 }).min() {
             first = full
         } else {
-            needsFull = "the log has a hole before revision \(begin)"
+            needsFull = "the delta log has a gap before revision \(begin)"
             need = .random(in: 0...UInt32.max)
         }
     }

@@ -52,9 +52,9 @@ package struct LogTarget: Sendable {
                 guard error.code == .notFound else { throw error }
                 throw OperatorError(
                     .notFound,
-                    "nobody knows what \(series.cluster) was like at \(time): \(error.what)",
+                    "cannot determine the revision of \(series.cluster) at \(time): \(error.what)",
                     at: series.store.place,
-                    remedy: "these can be reached: \(contents.reach(of: lineage))"
+                    remedy: "restorable: \(contents.reach(of: lineage))"
                 )
             }
             (moment, revision) = (found, found.before.revision)
@@ -65,9 +65,9 @@ package struct LogTarget: Sendable {
         guard revision > 0, let (base, deltas) = contents.base(for: revision, in: lineage) else {
             throw OperatorError(
                 .notFound,
-                "revision \(revision) of \(series.cluster) cannot be reached",
+                "revision \(revision) of \(series.cluster) cannot be restored",
                 at: series.store.place,
-                remedy: "these can: \(contents.reach(of: lineage))"
+                remedy: "restorable: \(contents.reach(of: lineage))"
             )
         }
         (self.base, self.deltas) = (base, deltas)
@@ -99,10 +99,10 @@ package struct LogTarget: Sendable {
         throw OperatorError(
             .refused,
             "users or roles of \(series.cluster) \(were) changed after backup \(base.name) was "
-                + "taken, and revision \(revision) would come back with those of \(base.time)",
+                + "taken, and revision \(revision) would be restored with those of \(base.time)",
             at: series.store.place,
-            remedy: "go back to a backup, or say that they may be old: `restore "
-                + "--allow-old-users`, which is spec.restore.allowOldUsers"
+            remedy: "restore a full backup, or accept the old users and roles with `restore "
+                + "--allow-old-users` (spec.restore.allowOldUsers)"
         )
     }
 
@@ -123,7 +123,7 @@ package struct LogTarget: Sendable {
     var name: String {
         guard let moment else { return "revision \(revision)" }
         let next = moment.after.map { ", and revision \($0.revision) at \($0.time)" } ?? ""
-        return "revision \(revision) (there at \(moment.before.time)\(next))"
+        return "revision \(revision) (observed at \(moment.before.time)\(next))"
     }
 
     /// Puts the snapshot that there would have been at the revision in the place of the base's.
@@ -149,7 +149,7 @@ package struct LogTarget: Sendable {
         }
         var size = try onDisk { () throws(DiskError) in try disk.status(path)?.size ?? 0 }
         for part in deltas {
-            tell("fetching changes up to revision \(part.last) of \(revision)")
+            tell("fetching delta log segments: revision \(part.last) of \(revision)")
             let content = try storing { () throws(StoreError) in
                 try series.fetch(part, ring)
             }
@@ -157,11 +157,11 @@ package struct LogTarget: Sendable {
             try onDisk { [size] () throws(DiskError) in
                 // This part, and then another database with all of them.
                 let needed = Int64(content.count) + size
-                try disk.checkRoom(for: needed, to: "bring a backup forward in", folder)
+                try disk.checkRoom(for: needed, to: "replay the delta log in", folder)
                 try disk.replace("\(folder)/\(part.fileName)", with: content)
             }
         }
-        tell("going to revision \(revision)")
+        tell("replaying the delta log to revision \(revision)")
         try await snapshots.rewind(path, folder, to: revision, as: work + "/past.db")
         try onDisk { () throws(DiskError) in
             try disk.rename(work + "/past.db", to: path)
