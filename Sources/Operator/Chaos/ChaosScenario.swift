@@ -13,14 +13,13 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
     /// For a list.
     package var summary: String {
         switch self {
-        case .killFollower: "a follower gets SIGKILL"
-        case .killLeader: "the leader gets SIGKILL"
-        case .hangFollower: "a follower gets SIGSTOP, and answers nothing any more"
-        case .wipeFollower: "a follower's data is gone; it is kept in the trash"
-        case .killAll: "all members get SIGKILL at once"
+        case .killFollower: "kill a follower with SIGKILL"
+        case .killLeader: "kill the leader with SIGKILL"
+        case .hangFollower: "freeze a follower with SIGSTOP"
+        case .wipeFollower: "remove a follower's data (kept in the trash)"
+        case .killAll: "kill all members at once with SIGKILL"
         case .loseMajority:
-            "the data of most members is gone, the leader's too; it is kept in the "
-                + "trash"
+            "remove the data of a majority, including the leader (kept in the trash)"
         }
     }
 
@@ -42,26 +41,28 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
         let (name, value) = ChaosScenario.consent
         guard record.accepted.metadata.annotations[name] == value else {
             return
-                "the cluster does not allow it: its metadata.annotations lack `\(name): \(value)`"
+                "chaos scenarios are not allowed; add `\(name): \(value)` to metadata.annotations"
         }
         guard record.desired == .up, record.accepted.spec.replicas > 0 else {
-            return "the cluster does not run"
+            return "the cluster is not running"
         }
-        if record.accepted.spec.paused { return "the cluster is paused, and nobody would heal it" }
+        if record.accepted.spec.paused { return "the cluster is paused and would not be healed" }
         guard let ready = status?.condition(.ready), ready.status == .true else {
-            let why = status?.condition(.ready)?.message ?? "nobody has looked at it yet"
-            return "the cluster is not well now (\(why))"
+            let why = status?.condition(.ready)?.message ?? "not reconciled yet"
+            return "the cluster is not ready (\(why))"
         }
         let voters = record.voters.count
         guard voters > 2 || self == .killAll else {
-            return "with \(counted(voters, "voter")) the others could not serve meanwhile"
+            return "with \(counted(voters, "voter")) the cluster would lose quorum"
         }
         if self == .loseMajority, record.accepted.spec.healing.quorumLoss.policy != .automatic {
-            return "spec.healing.quorumLoss.policy is not Automatic, so nobody would heal it"
+            return
+                "spec.healing.quorumLoss.policy is not Automatic, so the cluster would not be "
+                + "recovered"
         }
         guard losesData, let last = record.replacedLately(at: now) else { return nil }
         return
-            "\(last.member) was replaced at \(last.at), and a cluster gets one replacement an hour"
+            "\(last.member) was replaced at \(last.at); the limit is one replacement per hour"
     }
 
     /// The members that it happens to.

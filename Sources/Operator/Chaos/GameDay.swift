@@ -40,7 +40,7 @@ package struct GameDay {
         tell: ([String]) -> Void
     ) async throws(OperatorError) -> Report {
         guard let record = try cluster.record(), let status = try cluster.status() else {
-            throw OperatorError(.notFound, "\(cluster.name) was never created")
+            throw OperatorError(.notFound, "cluster \(cluster.name) was never created")
         }
         if let why = scenario.objection(record, status, at: wallNow()) {
             throw OperatorError(.refused, why, at: "\(cluster.name)")
@@ -48,7 +48,7 @@ package struct GameDay {
         let voters = Set(record.voters.map(\.name))
         let victims = scenario.victims(among: status.members.filter { voters.contains($0.name) })
         guard !victims.isEmpty else {
-            throw OperatorError(.refused, "nobody is there for it", at: "\(cluster.name)")
+            throw OperatorError(.refused, "no member matches the scenario", at: "\(cluster.name)")
         }
         tell(victims.map(\.name))
         let watch = try StateWatch()

@@ -81,7 +81,7 @@ package struct ControlClient: Sendable {
         } catch let error as IOError where [ENOENT, ECONNREFUSED].contains(error.errnoCode) {
             return nil
         } catch {
-            throw OperatorError(.control, "the operator cannot be reached: \(error)", at: path)
+            throw OperatorError(.control, "cannot connect to the operator: \(error)", at: path)
         }
         do {
             return try await withThrowingTaskGroup(of: ControlReply?.self) { tasks in
@@ -95,9 +95,9 @@ package struct ControlClient: Sendable {
         } catch {
             throw OperatorError(
                 .control,
-                "the operator did not answer (\(error))",
+                "no response from the operator (\(error))",
                 at: path,
-                remedy: "see whether it ended, and try again"
+                remedy: "check whether it is still running, and try again"
             )
         }
     }
@@ -112,7 +112,11 @@ package struct ControlClient: Sendable {
             let user = try await peerUser(of: connection.channel)
             let owner = owner(of: directory.root + "/clusters")
             guard user == 0 || user == effectiveUser() || (user != nil && user == owner) else {
-                throw OperatorError(.control, "another user answers here", at: directory.socket)
+                throw OperatorError(
+                    .control,
+                    "the control socket is served by another user",
+                    at: directory.socket
+                )
             }
             try await outbound.write(ByteBuffer(bytes: line))
             var received: [UInt8] = []
@@ -137,8 +141,8 @@ package struct ControlClient: Sendable {
             guard ContinuousClock.now - start < limit else {
                 throw OperatorError(
                     .control,
-                    "it is not done after \(limit.components.seconds) s of waiting for: \(doing)",
-                    remedy: "the operator goes on with it: see "
+                    "timed out after \(limit.components.seconds)s waiting for: \(doing)",
+                    remedy: "the operator continues in the background; see "
                         + "`etcd-operator describe etcdcluster \(name.argument)`"
                 )
             }
@@ -156,15 +160,15 @@ package struct ControlClient: Sendable {
     ) async throws(OperatorError) {
         let cluster = directory.cluster(name)
         guard var record = try cluster.record() else {
-            throw OperatorError(.notFound, "there is no cluster \(name)", at: directory.root)
+            throw OperatorError(.notFound, "cluster \(name) not found", at: directory.root)
         }
         guard command != .delete else {
             throw OperatorError(
                 .notRunning,
-                "no operator runs, and only one that reads the specs can tell whether \(name) is "
-                    + "still declared",
+                "cannot delete \(name): a running operator must check that no spec file still "
+                    + "declares it",
                 at: directory.root,
-                remedy: "start it with `etcd-operator run`, then delete"
+                remedy: "start one with `etcd-operator run`, then delete again"
             )
         }
         let before = record.desired
@@ -177,7 +181,7 @@ package struct ControlClient: Sendable {
                 JournalEntry(
                     time: wallNow(),
                     step: .latch(record.desired),
-                    reason: "`\(command.rawValue)` was asked for while no operator ran",
+                    reason: "`\(command.rawValue)` was requested while no operator was running",
                     before: before.rawValue,
                     after: record.desired.rawValue,
                     result: "done"

@@ -32,7 +32,7 @@ struct ControlServer {
                 } catch {
                     // The operator works on without commands.
                     logger.error(
-                        "no commands are taken any more: the socket has failed",
+                        "the control socket failed; commands are no longer accepted",
                         metadata: ["path": "\(path)", "error": "\(error)"]
                     )
                 }
@@ -70,7 +70,7 @@ struct ControlServer {
         guard owner(of: path.parent) != effectiveUser() else { return }
         throw OperatorError(
             .control,
-            "cannot listen for commands: the folder belongs to another user",
+            "cannot listen for commands: the directory belongs to another user",
             at: path.parent,
             remedy: "remove it, or use a --state-dir with a shorter path"
         )
@@ -106,7 +106,9 @@ struct ControlServer {
         do {
             request = try JSON.decode(ControlRequest.self, from: line)
         } catch {
-            return ControlReply(failure: .init(OperatorError(.control, "not understood: \(error)")))
+            return ControlReply(
+                failure: .init(OperatorError(.control, "invalid request: \(error)"))
+            )
         }
         let name = ClusterName(namespace: request.namespace, name: request.name)
         do throws(OperatorError) {

@@ -16,7 +16,7 @@ extension ClusterRecord {
             throw OperatorError(
                 .refused,
                 "\(cluster) is being deleted",
-                remedy: "wait for the end; its data will be in the trash of the state directory"
+                remedy: "wait for it to finish; the data will be in the state directory's trash"
             )
         }
         if accepted.spec.paused {
@@ -29,10 +29,9 @@ extension ClusterRecord {
         if isAdopting, command != .up {
             throw OperatorError(
                 .refused,
-                "\(cluster) is being taken over, and members that are not ours would lose their "
-                    + "quorum",
-                remedy: "wait until `etcd-operator rollout status \(cluster.argument)` says that "
-                    + "it is done"
+                "\(cluster) is being adopted, and its unmanaged members would lose quorum",
+                remedy: "wait for the adoption to finish "
+                    + "(`etcd-operator rollout status \(cluster.argument)`)"
             )
         }
         switch command {

@@ -365,7 +365,7 @@ package struct ClusterObserver: Sendable {
         let used = runtime.users(below: "\(directory.path)/members")
         return used.filter { !members.contains($0) }.map { data in
             switch runtime.process(using: data) {
-            case .running(let id, _): "process \(id) uses \(data)"
+            case .running(let id, _): "process \(id) is using \(data)"
             case .foreign(let why): "\(data) (\(why))"
             case .none, .adopted: data
             }
@@ -382,7 +382,7 @@ package struct ClusterObserver: Sendable {
                 seen.leftovers.append("\(directory.trash) is not empty")
             }
             for data in runtime.users(below: directory.path) {
-                seen.leftovers.append("a process uses \(data)")
+                seen.leftovers.append("a process is using \(data)")
             }
             seen.rebuilt = try rebuiltRecord(members)
             // What we started shall run, whatever an old copy says; others may start anything.

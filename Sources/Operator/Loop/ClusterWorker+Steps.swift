@@ -44,7 +44,8 @@ extension ClusterWorker {
                 continue
             }
             if let known { record = .read(known) }
-            if case .notYet(let why) = outcome {
+            if case .notYet(let cause) = outcome {
+                let why = "a retry (\(cause))"
                 guard case .start = step else { return why }
                 waiting = waiting ?? why
                 continue

@@ -100,7 +100,7 @@ package actor ClusterWorker {
     /// Gives a command and waits until it is carried out: `down` and `delete` when the last
     /// process has ended.
     package func perform(_ command: ClusterCommand) async throws(OperatorError) {
-        guard !hasEnded else { throw OperatorError(.notFound, "\(name) is no more") }
+        guard !hasEnded else { throw OperatorError(.notFound, "cluster \(name) no longer exists") }
         let result = await withCheckedContinuation { continuation in
             orders.add(command, continuation)
             bell.ring()
@@ -122,7 +122,7 @@ package actor ClusterWorker {
         reporter.tell(
             .warning,
             "OperatorStuck",
-            "a look at this cluster took \(time.components.seconds) s: a disk hung, mostly"
+            "reconcile took \(time.components.seconds)s; check `dmesg` for a hung disk"
         )
         // What it saw is as old as that.
         return .zero
@@ -144,9 +144,9 @@ package actor ClusterWorker {
         let metadata: Logger.Metadata = ["cluster": "\(name)"]
         do throws(OperatorError) {
             let isNews = try statuses.amend { $0.markStuck(since: began, at: clocks.wallNow()) }
-            if isNews { logger.warning("a look does not come back", metadata: metadata) }
+            if isNews { logger.warning("reconcile is stuck", metadata: metadata) }
         } catch {
-            logger.error("a status is lost: \(error)", metadata: metadata)
+            logger.error("cannot write the status: \(error)", metadata: metadata)
         }
     }
 
@@ -288,7 +288,9 @@ package actor ClusterWorker {
         orders.latch { command throws(OperatorError) in
             try latch(command, missing, doubt)
         }
-        guard case .read(let known) = record else { fatalError("the record of \(name) is lost") }
+        guard case .read(let known) = record else {
+            fatalError("the cluster record of \(name) is missing")
+        }
         return (known.accepted, mishap)
     }
 
@@ -344,7 +346,7 @@ package actor ClusterWorker {
         changed.sourceFolder = declared.folder
         try save(changed)
         guard isNewSpec else { return }
-        let message = "generation \(wanted.metadata.generation) from \(declared.file)"
+        let message = "accepted generation \(wanted.metadata.generation) from \(declared.file)"
         reporter.tell(.normal, "SpecAccepted", message)
     }
 
@@ -357,15 +359,15 @@ package actor ClusterWorker {
         if command == .delete, missing == nil, let doubt {
             throw OperatorError(
                 .refused,
-                "nobody can tell whether \(changed.source) still declares \(name): \(doubt)",
-                remedy: "correct that first"
+                "cannot determine whether \(changed.source) still declares \(name): \(doubt)",
+                remedy: "fix the spec file first"
             )
         }
         if command == .delete, missing == nil {
             throw OperatorError(
                 .refused,
-                "\(changed.source) declares \(name), so it would be created again, empty",
-                remedy: "remove it from that file first"
+                "\(changed.source) still declares \(name), so it would be recreated empty",
+                remedy: "remove the cluster from that file first"
             )
         }
         let before = changed.desired
@@ -375,7 +377,7 @@ package actor ClusterWorker {
         renewCopies(changed)
         guard changed.desired != before else { return }
         // It is done once it is saved; a line that is lost must not look like a refusal.
-        let reason = "`\(command.rawValue)` was asked for"
+        let reason = "`\(command.rawValue)` was requested"
         reporter.journal(
             .latch(changed.desired),
             reason,
@@ -390,7 +392,10 @@ package actor ClusterWorker {
         told = record
         let problem = directory.renewCopies(record).first
         if let problem, problem != untold {
-            logger.warning("a copy is out of date", metadata: ["error": "\(problem)"])
+            logger.warning(
+                "cannot update a member's copy of the cluster record",
+                metadata: ["error": "\(problem)"]
+            )
         }
         untold = problem
     }
@@ -400,7 +405,10 @@ package actor ClusterWorker {
         do throws(OperatorError) {
             try directory.dropPreparedRestore()
         } catch {
-            logger.warning("a snapshot cannot be removed", metadata: ["error": "\(error)"])
+            logger.warning(
+                "cannot remove a leftover restore snapshot",
+                metadata: ["error": "\(error)"]
+            )
         }
     }
 
@@ -410,7 +418,7 @@ package actor ClusterWorker {
         if errands.endsFetching(seen) { backupWork.endFetching() }
         for errand in errands.begin(seen, at: clocks.monotonicNow()) {
             if case .take(let order) = errand {
-                reporter.tell(.normal, "BackupBegun", "a backup is taken: \(order.reason)")
+                reporter.tell(.normal, "BackupBegun", "starting a backup: \(order.reason)")
             }
             aside {
                 do throws(OperatorError) {
@@ -431,7 +439,9 @@ package actor ClusterWorker {
 
     private func refuseOrders() {
         let why =
-            if case .unusable(let reason) = record { reason } else { "\(name) was never started" }
+            if case .unusable(let reason) = record { reason } else {
+                "cluster \(name) was never started"
+            }
         orders.refuse(OperatorError(.refused, why))
     }
 
@@ -442,7 +452,7 @@ package actor ClusterWorker {
             do throws(OperatorError) {
                 try MemberLog(path: path, disk: directory.disk).trim()
             } catch {
-                logger.warning("a log cannot be trimmed", metadata: ["error": "\(error)"])
+                logger.warning("cannot rotate a member log", metadata: ["error": "\(error)"])
             }
         }
     }

@@ -4,8 +4,8 @@ import Planning
 /// Clusters that somebody else has started on this machine.
 extension Executor {
     /// Writes down such a cluster as it is. From then on its members are changed for ours, one at a
-    /// time, as in every roll-out that cannot restart them (decision 0019). Nothing of theirs is
-    /// touched before the record is on disk.
+    /// time, as in every roll-out that cannot restart them. Nothing of theirs is touched
+    /// before the record is on disk.
     func adopt(
         from endpoint: String,
         _ cluster: EtcdCluster,
@@ -16,14 +16,14 @@ extension Executor {
         do throws(MemberError) {
             list = try await members.list(from: endpoint)
         } catch {
-            throw OperatorError(.member, "it is not taken over: \(error)", at: endpoint)
+            throw OperatorError(.member, "cannot adopt the cluster: \(error)", at: endpoint)
         }
         let addresses = try list.entries.map { entry throws(OperatorError) in
             try address(of: entry, at: endpoint)
         }
         for address in addresses {
             guard let why = objection(address.clientURL) else { continue }
-            throw OperatorError(.refused, "it is not taken over: \(why)", at: endpoint)
+            throw OperatorError(.refused, "cannot adopt the cluster: \(why)", at: endpoint)
         }
         let versions = try await versions(of: addresses, in: list, at: endpoint)
         try await checkEngine(cluster.spec, beside: versions)
@@ -44,15 +44,15 @@ extension Executor {
         else {
             throw OperatorError(
                 .refused,
-                "it is not taken over while \(name) joins",
+                "cannot adopt the cluster while member \(name) is joining",
                 at: endpoint,
-                remedy: "have it started and promoted, or removed"
+                remedy: "start and promote the member, or remove it"
             )
         }
         guard client.hasPrefix("http://"), peer.hasPrefix("http://") else {
             throw OperatorError(
                 .refused,
-                "\(name) speaks TLS, which this version does not yet",
+                "cannot adopt the cluster: member \(name) uses TLS, which is not supported yet",
                 at: endpoint
             )
         }
@@ -70,7 +70,8 @@ extension Executor {
         where !look.probe.isServing || look.probe.memberID != entry.id {
             throw OperatorError(
                 .refused,
-                "it is not taken over while \(entry.name) does not serve: \(look.probe.message)",
+                "cannot adopt the cluster while member \(entry.name) is unhealthy: "
+                    + look.probe.message,
                 at: endpoint
             )
         }

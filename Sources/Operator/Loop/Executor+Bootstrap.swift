@@ -62,10 +62,11 @@ extension Executor {
         guard let first = others.first else { return deleted.isEmpty ? nil : deleted }
         throw OperatorError(
             .refused,
-            "it is data of a cluster \(cluster.name), of which nothing else is known here",
+            "found data of cluster \(cluster.name), but the state directory has no record of it",
             at: first,
-            remedy: "put the state directory back, or links to all members' into "
-                + "\(directory.path)/members; or move it away if it is not wanted"
+            remedy:
+                "restore the state directory, or link every member directory into "
+                + "\(directory.path)/members; if the data is not needed, move it away"
         )
     }
 

@@ -28,8 +28,8 @@ extension Executor {
         case .unclear:
             throw OperatorError(
                 .member,
-                "nobody knows whether it was done: \(error)",
-                remedy: "the member list is read again before anything else"
+                "the outcome of the request is unknown: \(error)",
+                remedy: "the operator re-reads the member list before its next step"
             )
         case .notFound, .refused: throw OperatorError(.member, error.description)
         }
@@ -55,7 +55,7 @@ extension Executor {
             func check() async throws(MemberError) -> String {
                 let now = try await confirmed(record, by: witnesses)
                 guard now.list.entry(id).map({ !$0.isLearner }) ?? false == votes else {
-                    throw MemberError(.refused, "\(name) is listed otherwise by now")
+                    throw MemberError(.refused, "the membership of \(name) changed during the step")
                 }
                 return now.url
             }
@@ -73,7 +73,7 @@ extension Executor {
         _ record: ClusterRecord,
         by witnesses: [ClusterRecord.Member]
     ) async throws(MemberError) -> Confirmed {
-        var last = MemberError(.notYet, "no member serves that could be asked")
+        var last = MemberError(.notYet, "no healthy member to send the request to")
         for member in witnesses {
             let url = member.clientURL
             do throws(MemberError) {
@@ -81,7 +81,7 @@ extension Executor {
                 guard list.clusterID == record.clusterID else {
                     throw MemberError(
                         .refused,
-                        "\(url) answers for cluster \(list.clusterID), not \(record.clusterID)"
+                        "\(url) reports cluster ID \(list.clusterID), expected \(record.clusterID)"
                     )
                 }
                 return Confirmed(list: list, url: url)
@@ -100,13 +100,13 @@ extension Executor {
     ) async throws(MemberError) -> Outcome {
         guard let old = record.members.first(where: { $0.id != nil && $0.id == seen.leaderID }),
             let heir = record.member(name), let id = heir.id
-        else { throw MemberError(.notYet, "nobody is seen to lead") }
+        else { throw MemberError(.notYet, "no known leader") }
         let list = try await confirmed(record, by: seen.witnesses(record)).list
         guard let entry = list.entry(id), !entry.isLearner else {
-            throw MemberError(.refused, "\(name) has no vote")
+            throw MemberError(.refused, "cannot transfer leadership: \(name) is not a voter")
         }
         try await members.moveLeader(to: id, from: old.clientURL)
-        return .changed(from: "\(old.name) leads", to: "\(name) leads")
+        return .changed(from: "leader \(old.name)", to: "leader \(name)")
     }
 
     func remove(
@@ -124,7 +124,10 @@ extension Executor {
         }
         let electorate = Electorate(of: now.list, seen)
         guard electorate.canLose(id) else {
-            throw MemberError(.refused, "those who stay would be no quorum by now")
+            throw MemberError(
+                .refused,
+                "cannot remove member \(id): the remaining voters would have no quorum"
+            )
         }
         do throws(MemberError) {
             try await members.remove(id, through: now.url)
@@ -136,7 +139,7 @@ extension Executor {
         // It ends as soon as it hears of it. The last of two, if it loses power before it knows for
         // sure, would wait for it for ever. Where this fails `trash` does it.
         try? await members.settle(through: now.url)
-        return .changed(from: now.list.summary, to: "without \(entry.id)")
+        return .changed(from: now.list.summary, to: "\(entry.id) removed")
     }
 
     /// From now on its vote does not count when it is asked whether a majority is left.
@@ -154,7 +157,10 @@ extension Executor {
                 }
             }
         } catch {
-            throw MemberError(.refused, "\(name) was removed: \(error.description)")
+            throw MemberError(
+                .refused,
+                "removed \(name) but cannot update the cluster record: \(error.description)"
+            )
         }
     }
 
@@ -167,16 +173,22 @@ extension Executor {
         let url = member.peerURL
         let now = try await confirmed(record, by: seen.witnesses(record))
         guard now.list.entry(listeningOn: url) == nil else {
-            throw MemberError(.notYet, "somebody is listed with its address by now")
+            throw MemberError(
+                .notYet,
+                "another member is already registered with the peer URL of \(name)"
+            )
         }
         let id = try await members.addLearner(peerURL: url, through: now.url)
         do throws(OperatorError) {
             try changeMembers(&record) { $0.update(name) { $0.id = id } }
         } catch {
             // The list has it; the next pass knows it by its address.
-            throw MemberError(.refused, "\(name) was added as \(id): \(error.description)")
+            throw MemberError(
+                .refused,
+                "added \(name) as \(id) but cannot update the cluster record: \(error.description)"
+            )
         }
-        return .changed(from: now.list.summary, to: "with \(id), a learner")
+        return .changed(from: now.list.summary, to: "\(id) added as a learner")
     }
 
     func promote(
@@ -186,11 +198,14 @@ extension Executor {
     ) async throws(MemberError) -> Outcome {
         let now = try await confirmed(record, by: seen.witnesses(record))
         guard let entry = now.list.entry(record.member(name)?.id) else {
-            throw MemberError(.refused, "\(name) is not listed any more")
+            throw MemberError(
+                .refused,
+                "cannot promote \(name): it is no longer in the member list"
+            )
         }
         guard entry.isLearner else { return .unchanged }
         try await members.promote(entry.id, through: now.url)
-        return .changed(from: now.list.summary, to: "\(entry.id) votes")
+        return .changed(from: now.list.summary, to: "\(entry.id) promoted to voter")
     }
 
     /// The data of all voters at the newest revision that most of them have.
@@ -202,7 +217,7 @@ extension Executor {
         let revisions = voters.compactMap(\.probe.revision)
         guard let revision = HashComparison.revision(among: revisions), revision > 0,
             let newest = revisions.max()
-        else { throw MemberError(.notYet, "no member has told its revision") }
+        else { throw MemberError(.notYet, "no member has reported its revision") }
         var found = HashComparison(at: .zero, revision: revision, answers: [:])
         for voter in voters {
             guard let url = record.member(voter.name)?.clientURL else { continue }
@@ -228,7 +243,7 @@ extension Executor {
     ) async throws(MemberError) -> Outcome {
         let now = try await confirmed(record, by: seen.witnesses(record))
         guard let revision = seen.serving.compactMap(\.probe.revision).max() else {
-            throw MemberError(.notYet, "no member has told its revision")
+            throw MemberError(.notYet, "no member has reported its revision")
         }
         do throws(MemberError) {
             try await members.compact(to: revision, through: now.url)

@@ -112,7 +112,7 @@ package struct Executor: Sendable {
             return .done
         default:
             guard var known = record else {
-                throw OperatorError(.state, "there is no record for: \(step)", at: directory.path)
+                throw OperatorError(.state, "cannot \(step): no cluster record", at: directory.path)
             }
             // What a step has saved stays, whatever becomes of the step.
             var isTheEnd = false
@@ -340,7 +340,10 @@ package struct Executor: Sendable {
     ) throws(OperatorError) {
         try change(&record, body)
         for problem in directory.renewCopies(record) {
-            logger.warning("a copy is out of date", metadata: ["error": "\(problem)"])
+            logger.warning(
+                "cannot update a member's copy of the cluster record",
+                metadata: ["error": "\(problem)"]
+            )
         }
     }
 
@@ -365,7 +368,11 @@ package struct Executor: Sendable {
         let joins = record.member(name).map { !$0.isVoter && !$0.launched } ?? false
         if joins, let notYet = try await prepareJoin(name, &record, seen) { return notYet }
         guard let member = record.member(name), let launch = member.next ?? member.launch else {
-            throw OperatorError(.state, "\(name) has no launch record", at: directory.path)
+            throw OperatorError(
+                .state,
+                "cannot start \(name): no recorded configuration",
+                at: directory.path
+            )
         }
         // What was observed may have changed since: the last look is the one that counts.
         let found = files.state(in: record)
@@ -380,7 +387,8 @@ package struct Executor: Sendable {
         guard isAsDecided else {
             throw OperatorError(
                 .foreign,
-                "the directory is not as it was a moment ago (\(found))",
+                "cannot start \(name): its directory changed after the start was planned "
+                    + "(\(found))",
                 at: files.path
             )
         }
@@ -422,7 +430,9 @@ package struct Executor: Sendable {
         } catch {
             throw OperatorError(.member, error.description)
         }
-        guard list.entry(member.id) != nil else { return .notYet("\(name) is not listed") }
+        guard list.entry(member.id) != nil else {
+            return .notYet("\(name) is not in the member list")
+        }
         let program =
             try seen.joinsAsRolledOut(record) ? rolledOutProgram(record) : appliedProgram(record)
         let spec = seen.specOfJoiners(record)
@@ -441,7 +451,10 @@ package struct Executor: Sendable {
             try directory.member(member).settle(on: disk, of: record)
         }
         guard let problem = try directory.member(member).stamp(record) else { return }
-        logger.warning("a copy of a record is out of date", metadata: ["error": "\(problem)"])
+        logger.warning(
+            "cannot update a member's copy of the cluster record",
+            metadata: ["error": "\(problem)"]
+        )
     }
 
     func stop(
@@ -457,7 +470,7 @@ package struct Executor: Sendable {
             told.append("\(member): process \(id)")
         }
         if told.isEmpty { return .unchanged }
-        return .changed(from: told.joined(separator: "; "), to: "told to end")
+        return .changed(from: told.joined(separator: "; "), to: "stop signal sent")
     }
 
     func program(of spec: ClusterSpec) -> String { programs.path(of: spec.engine) }

@@ -71,12 +71,13 @@ package final class Fleet: Sendable {
             switch step {
             case .retire(_, let departure) where departure.isFinal && departure.cause != .removed:
                 guard others(\.isReplacing) < FleetObservation.mostReplacing else {
-                    return "\(others(\.isReplacing)) other clusters to be repaired"
+                    return "member replacement in \(others(\.isReplacing)) other clusters to finish"
                 }
                 clusters[cluster, default: Cluster()].isReplacing = true
             case .defragment:
                 guard others(\.isDefragmenting) < Fleet.mostDefragmenting else {
-                    return "\(others(\.isDefragmenting)) other clusters to be defragmented"
+                    return
+                        "defragmentation in \(others(\.isDefragmenting)) other clusters to finish"
                 }
                 clusters[cluster, default: Cluster()].isDefragmenting = true
             default: break
@@ -136,8 +137,8 @@ package final class Fleet: Sendable {
             let together = begins.count { $0 >= begin && $0 - begin <= moment }
             guard together * 3 > running else { continue }
             return
-                "\(together) of \(running) members on this machine ceased to answer at one time, "
-                + "so it may be the operator that cannot reach them"
+                "\(together) of \(running) members on this machine stopped responding at the same "
+                + "time, so the fault may be on the operator's side"
         }
         return nil
     }

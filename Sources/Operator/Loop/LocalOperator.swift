@@ -71,13 +71,13 @@ package final class LocalOperator: Service {
         guard !configuration.specPaths.isEmpty else {
             throw OperatorError(
                 .usage,
-                "no spec was given, and no cluster is known",
+                "no spec given, and the state directory has no clusters",
                 at: configuration.stateDirectory,
-                remedy: "name a file or a directory with specs"
+                remedy: "pass a spec file or a directory of spec files"
             )
         }
         for path in configuration.specPaths where realPath(path) == nil {
-            throw OperatorError(.notFound, "there is no such file or directory", at: path)
+            throw OperatorError(.notFound, "no such file or directory", at: path)
         }
     }
 
@@ -147,7 +147,7 @@ package final class LocalOperator: Service {
             let runtime = runtime
             try await Task { try await runtime.stopAll(data, patience: .seconds(10)) }.value
         } catch {
-            logger.error("members could not be stopped", metadata: ["error": "\(error)"])
+            logger.error("cannot stop the members", metadata: ["error": "\(error)"])
         }
         let left = runtime.users(below: directory.root + "/clusters").count
         report.yield(.leaving(running: left, stopped: data.count - left))
@@ -174,7 +174,7 @@ package final class LocalOperator: Service {
             hasLooked.open()
         }
         if await !hasLooked.wait(atMost: .seconds(5)), !Task.isCancelled {
-            logger.warning("the specs cannot be read yet: does their disk hang?")
+            logger.warning("cannot read the spec files yet; check for a hung disk")
         }
         await withDiscardingTaskGroup { tasks in
             var told: Set<String> = []
@@ -203,7 +203,7 @@ package final class LocalOperator: Service {
         let problems = specs.current.problems
         for problem in problems where !told.contains(problem) {
             report.yield(.specProblem(problem))
-            logger.warning("a spec is not accepted", metadata: ["problem": "\(problem)"])
+            logger.warning("spec rejected", metadata: ["problem": "\(problem)"])
         }
         told = Set(problems)
     }
@@ -291,7 +291,7 @@ package final class LocalOperator: Service {
         async throws(OperatorError)
     {
         guard let worker = workers.withLock({ $0[name] }) else {
-            throw OperatorError(.notFound, "there is no cluster \(name)")
+            throw OperatorError(.notFound, "cluster \(name) not found")
         }
         // One that hangs answers nobody, and whoever ends the operator must not wait for that.
         let answered = Latch()
@@ -315,7 +315,7 @@ package final class LocalOperator: Service {
                 try directory.beat()
             } catch {
                 // Then it looks as if it hung, which is not far from the truth.
-                logger.debug("no heartbeat", metadata: ["error": "\(error)"])
+                logger.debug("cannot write the heartbeat", metadata: ["error": "\(error)"])
             }
             // Cancellation only ends the sleep early.
             try? await Task.sleep(for: StateDirectory.heartbeatInterval)

@@ -65,7 +65,7 @@ struct OrderBook {
         for order in all {
             var result = OrderBook.outcome(of: order, plan, record, hasEnded, failure)
             if case .success? = result, order.command == .down, let untold {
-                let what = "the members are stopped, and would start again if cluster.json got lost"
+                let what = "the members are stopped, but would restart if cluster.json were lost"
                 result = .failure(OperatorError(.refused, "\(what): \(untold)"))
             }
             if let result {
@@ -90,7 +90,7 @@ struct OrderBook {
         switch order.command {
         case .up: return .success(())
         case .down where known.desired != .down, .delete where known.desired != .deleted:
-            let other = "another order came after it: \(Step.latch(known.desired))"
+            let other = "superseded by a later command: \(Step.latch(known.desired))"
             return .failure(OperatorError(.refused, other))
         case .down where plan.phase == .stopped && plan.steps.isEmpty: return .success(())
         case .down, .delete:
@@ -99,8 +99,8 @@ struct OrderBook {
             return .failure(
                 OperatorError(
                     .refused,
-                    "`\(order.command.rawValue)` is noted and cannot be done now: \(why)",
-                    remedy: "it is done as soon as that is put right"
+                    "`\(order.command.rawValue)` is recorded but cannot be completed now: \(why)",
+                    remedy: "the operator completes it once that is fixed"
                 )
             )
         }

@@ -84,7 +84,7 @@ struct Reporter {
                 reason: reason,
                 before: nil,
                 after: nil,
-                result: "begun, and the operator ended before it could tell what came of it"
+                result: "begun, but the operator exited before recording the outcome"
             )
         )
         directory.keep(underWay: underWay)
@@ -126,7 +126,7 @@ struct Reporter {
     mutating func tellClock(_ step: Duration) {
         let way = step < .zero ? "back" : "forward"
         let seconds = abs(step.components.seconds)
-        tell(.warning, "ClockJumped", "the machine's clock went \(way) by \(seconds) s")
+        tell(.warning, "ClockJumped", "the system clock jumped \(way) by \(seconds)s")
     }
 
     /// How members ended, and what is newly wrong: an event once, and not twice for one exit.
@@ -146,7 +146,7 @@ struct Reporter {
             tell(note.weight == .underway ? .normal : .warning, note.reason, note.message)
         }
         if isScaled, !notes.contains(where: { $0.weight == .underway }) {
-            tell(.normal, "Scaled", "as many members vote as spec.replicas says")
+            tell(.normal, "Scaled", "the number of voters matches spec.replicas")
         }
     }
 
@@ -157,19 +157,22 @@ struct Reporter {
             cluster: name,
             type: .normal,
             reason: "Discarded",
-            message: "its files are in \(place)"
+            message: "moved the cluster's files to \(place)"
         )
         progress.yield(.event(event))
     }
 
     mutating func tellFailure(_ error: OperatorError) {
         let text: Logger.MetadataValue = "\(error)"
-        logger.warning("a step failed", metadata: ["cluster": "\(name)", "error": text])
+        logger.warning("step failed", metadata: ["cluster": "\(name)", "error": text])
         do throws(OperatorError) {
             try events.record(.warning, "StepFailed", error.description)
         } catch {
             // The disk that refused the step refuses the event too; the log has both.
-            logger.error("an event is lost", metadata: ["cluster": "\(name)", "error": "\(error)"])
+            logger.error(
+                "cannot record an event",
+                metadata: ["cluster": "\(name)", "error": "\(error)"]
+            )
         }
     }
 
@@ -188,7 +191,10 @@ struct Reporter {
                 if old?.health != member.health { try tellHealth(of: member) }
             }
         } catch {
-            logger.error("a status is lost", metadata: ["cluster": "\(name)", "error": "\(error)"])
+            logger.error(
+                "cannot write the status",
+                metadata: ["cluster": "\(name)", "error": "\(error)"]
+            )
         }
     }
 
@@ -219,18 +225,30 @@ struct Reporter {
             before.status != after.status, old?.endpoints.isEmpty == false
         else { return }
         if after.reason == "NotServing", after.status == .false {
-            try events.record(.warning, "NotServing", "nobody can write: \(after.message)")
+            try events.record(
+                .warning,
+                "NotServing",
+                "the cluster is unavailable: \(after.message)"
+            )
         } else if before.reason == "NotServing", after.status == .true {
-            try events.record(.normal, "ServingAgain", "clients are served: \(after.message)")
+            try events.record(
+                .normal,
+                "ServingAgain",
+                "the cluster is available again: \(after.message)"
+            )
         }
     }
 
     /// A member that began or ceased to serve.
     private mutating func tellHealth(of member: MemberStatus) throws(OperatorError) {
         switch member.health {
-        case .healthy: try events.record(.normal, "MemberServing", "\(member.name) serves")
+        case .healthy: try events.record(.normal, "MemberServing", "\(member.name) is healthy")
         case .unhealthy:
-            try events.record(.warning, "MemberUnhealthy", "\(member.name): \(member.message)")
+            try events.record(
+                .warning,
+                "MemberUnhealthy",
+                "\(member.name) is unhealthy: \(member.message)"
+            )
         case .starting, .notServing, .stopped, .unknown: return
         }
     }

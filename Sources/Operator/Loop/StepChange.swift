@@ -26,10 +26,10 @@ extension StepChange {
         switch step {
         case .compact:
             let revision = seen.serving.compactMap(\.probe.revision).max()
-            after = revision.map { "the oldest revision is \($0)" }
+            after = revision.map { "compacted to revision \($0)" }
         case .defragment(let member):
             guard let probe = seen.member(member)?.probe, let size = probe.dbSize else { return }
-            let used = probe.dbSizeInUse.map { ", \(Quantity(bytes: $0).rounded) of it in use" }
+            let used = probe.dbSizeInUse.map { ", \(Quantity(bytes: $0).rounded) in use" }
             before = Quantity(bytes: size).rounded + (used ?? "")
         default: return
         }
@@ -41,15 +41,15 @@ extension ClusterRecord {
     fileprivate var facts: [String] {
         [
             desired.rawValue, phase.rawValue,
-            "launched as of generation \(applied.metadata.generation)",
+            "applied generation \(applied.metadata.generation)",
         ] + members.map(\.standing)
     }
 }
 
 extension ClusterRecord.Member {
-    /// `orders-3 (f9) at http://127.0.0.1:23796, no vote`.
+    /// `orders-3 (f9) at http://127.0.0.1:23796, non-voter`.
     fileprivate var standing: String {
-        "\(name) (\(id ?? "not listed")) at \(clientURL), \(isVoter ? "a vote" : "no vote")"
-            + (departure == nil ? "" : ", leaves")
+        "\(name) (\(id ?? "no ID")) at \(clientURL), \(isVoter ? "voter" : "non-voter")"
+            + (departure == nil ? "" : ", marked for removal")
     }
 }

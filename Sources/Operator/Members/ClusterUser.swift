@@ -15,9 +15,9 @@ extension ClusterDirectory {
         guard lines.count == 1, let user = EtcdUser(parsing: lines[0]) else {
             throw OperatorError(
                 .refused,
-                "this is not one line with a user's name and password",
+                "the credentials file must contain one line with a user name and password",
                 at: path,
-                remedy: "write NAME:PASSWORD, as `etcdctl --user` takes it"
+                remedy: "use the format NAME:PASSWORD, as for `etcdctl --user`"
             )
         }
         return user

@@ -83,7 +83,7 @@ package final class EtcdMembers: Members {
             throw MemberError(error)
         }
         guard reader == nil || reader?.rawValue == answer.header.memberID else {
-            throw MemberError(.notYet, "two members answer at \(url)")
+            throw MemberError(.notYet, "two different members respond at \(url)")
         }
         return MemberList(answer)
     }
@@ -238,7 +238,7 @@ package final class EtcdMembers: Members {
 
     /// Ids come from members' own answers or from our computation.
     private static func number(_ id: String) -> MemberID {
-        guard let number = UInt64(id, radix: 16) else { fatalError("\(id) is no member id") }
+        guard let number = UInt64(id, radix: 16) else { fatalError("\(id) is not a member ID") }
         return MemberID(rawValue: number)
     }
 }

@@ -49,7 +49,7 @@ struct MemberProbe {
         probe.appliedIndex = answer.raftAppliedIndex
         if answer.leader == 0 {
             probe.verdict = .noLeader
-            probe.message = "it knows no leader"
+            probe.message = "no known leader"
             return probe
         }
         if !answer.errors.isEmpty {
@@ -68,7 +68,7 @@ struct MemberProbe {
             let reader = try await client.health(timeout: timeout)
             if let reader, "\(reader)" != probe.memberID {
                 probe.verdict = .unknown
-                probe.message = "two members answer at its address"
+                probe.message = "two different members respond at this address"
             }
         } catch {
             // The alarm CORRUPT forbids reads; whoever says so takes part in the quorum that did.

@@ -36,7 +36,7 @@ package enum ClusterMetrics {
         isManaged: Bool
     ) -> String {
         let heading = """
-            # HELP etcd_operator_up 1: an operator looks after the clusters.
+            # HELP etcd_operator_up Whether an operator is managing the clusters (1) or not (0).
             # TYPE etcd_operator_up gauge
             etcd_operator_up \(isManaged ? 1 : 0)
 
@@ -60,16 +60,22 @@ package enum ClusterMetrics {
     private static let all = overview + backups + drills
 
     private static let overview = [
-        Metric("desired_members", "Voting members that the spec wants.") {
+        Metric("desired_members", "Number of voting members requested by the spec.") {
             one(Int64($0.cluster.spec.replicas))
         },
-        Metric("members", "Members that there are.") { one(Int64($0.status.replicas)) },
-        Metric("ready_members", "Members that serve.") { one(Int64($0.status.readyReplicas)) },
-        Metric("has_quorum", "1: more than half of the voters serve.") {
+        Metric("members", "Number of members in the cluster record.") {
+            one(Int64($0.status.replicas))
+        },
+        Metric("ready_members", "Number of healthy members.") {
+            one(Int64($0.status.readyReplicas))
+        },
+        Metric("has_quorum", "Whether a majority of the voters is healthy (1) or not (0).") {
             one($0.status.condition(.quorumHealthy)?.status == .true ? 1 : 0)
         },
-        Metric("has_leader", "1: a member leads.") { one($0.status.leader == nil ? 0 : 1) },
-        Metric("condition", "1 for what each condition is; see describe for why.") {
+        Metric("has_leader", "Whether the cluster has a leader (1) or not (0).") {
+            one($0.status.leader == nil ? 0 : 1)
+        },
+        Metric("condition", "Current status of each condition, as labels; always 1.") {
             $0.status.conditions.map { condition in
                 let status = condition.status.rawValue
                 return Sample(
@@ -78,56 +84,58 @@ package enum ClusterMetrics {
                 )
             }
         },
-        Metric("member_healthy", "1: the member serves.") {
+        Metric("member_healthy", "Whether the member is healthy (1) or not (0).") {
             $0.status.members.map { member in
                 let isHealthy = member.health == .healthy
                 return Sample(labels: ",member=\"\(member.name)\"", value: isHealthy ? 1 : 0)
             }
         },
-        Metric("member_restarts_total", "How often the member was started again.") {
+        Metric("member_restarts_total", "Number of times the member was restarted.") {
             $0.status.members.map {
                 Sample(labels: ",member=\"\($0.name)\"", value: Int64($0.restarts))
             }
         },
-        Metric("revision", "The newest revision of the keys.") { one($0.status.revision) },
-        Metric("db_size_bytes", "Size of the largest member's database.") {
+        Metric("revision", "Latest revision of the key-value store.") { one($0.status.revision) },
+        Metric("db_size_bytes", "Size of the largest member database.") {
             one($0.status.dbSize)
         },
     ]
 
     private static let backups = [
-        Metric("backups", "Backups that the store has.") {
+        Metric("backups", "Number of full backups in the backup store.") {
             one($0.status.backup.map { Int64($0.count) })
         },
-        Metric("backup_last_success_timestamp_seconds", "When the newest was begun.") {
+        Metric("backup_last_success_timestamp_seconds", "Start time of the latest full backup.") {
             one($0.status.backup?.time?.seconds)
         },
-        Metric("backup_size_bytes", "What the newest takes in the store.") {
+        Metric("backup_size_bytes", "Stored size of the latest full backup.") {
             one($0.status.backup?.size)
         },
-        Metric("backup_lag_seconds", "Age of the newest state that is saved: so much may be lost.")
-        {
+        Metric("backup_lag_seconds", "Age of the latest backed-up state (potential data loss).") {
             seen in
             let backup = seen.status.backup
             let saved = [backup?.time, backup?.log?.time].compactMap(\.self).max()
             return one(saved.map { max(0, seen.now.seconds - $0.seconds) })
         },
-        Metric("recoverable_from_revision", "The first that can be gone back to.") {
+        Metric("recoverable_from_revision", "Oldest revision that can be restored.") {
             one($0.status.backup?.recoverable?.from.revision)
         },
-        Metric("recoverable_to_revision", "The last that can be gone back to.") {
+        Metric("recoverable_to_revision", "Latest revision that can be restored.") {
             one($0.status.backup?.recoverable?.to.revision)
         },
     ]
 
     private static let drills = [
-        Metric("restore_drill_passed", "1: the last restore drill passed.") {
+        Metric("restore_drill_passed", "Whether the last restore drill passed (1) or not (0).") {
             one($0.status.backup?.drill.map { $0.seconds == nil ? 0 : 1 })
         },
-        Metric("restore_drill_timestamp_seconds", "When it was begun.") {
+        Metric("restore_drill_timestamp_seconds", "Start time of the last restore drill.") {
             one($0.status.backup?.drill?.time.seconds)
         },
-        Metric("restore_drill_duration_seconds", "How long it took when it passed.") {
+        Metric(
+            "restore_drill_duration_seconds",
+            "Duration of the last restore drill, if it passed."
+        ) {
             one($0.status.backup?.drill?.seconds)
         },
     ]

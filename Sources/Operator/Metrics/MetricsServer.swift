@@ -57,7 +57,7 @@ struct MetricsServer {
             } catch {
                 let why = "\(error)"
                 let metadata: Logger.Metadata = ["address": "\(address)", "error": "\(why)"]
-                if why != told { logger.error("metrics cannot be served", metadata: metadata) }
+                if why != told { logger.error("cannot serve metrics", metadata: metadata) }
                 told = why
             }
             try? await Task.sleep(for: .seconds(10))
@@ -127,14 +127,16 @@ struct MetricsServer {
 
     private func answer(to request: HTTPRequestHead) async -> (HTTPResponseStatus, String) {
         guard request.uri.prefix(while: { $0 != "?" }) == "/metrics" else {
-            return (.notFound, "there is only /metrics\n")
+            return (.notFound, "not found; use /metrics\n")
         }
         guard [.GET, .HEAD].contains(request.method) else {
-            return (.methodNotAllowed, "nothing can be changed here\n")
+            return (.methodNotAllowed, "method not allowed; use GET or HEAD\n")
         }
         let look = { @Sendable () throws(OperatorError) in try read() }
         guard let answer = await looks.answer(within: .seconds(5), look) else {
-            return (.serviceUnavailable, "a disk with the state of some cluster does not answer\n")
+            return (
+                .serviceUnavailable, "timed out reading the cluster state; check for a hung disk\n"
+            )
         }
         switch answer {
         case .success(let text): return (.ok, text)
@@ -144,7 +146,7 @@ struct MetricsServer {
 
     private func read() throws(OperatorError) -> String {
         let clusters = try directory.resources { name, error in
-            logger.warning("no metrics of \(name)", metadata: ["error": "\(error)"])
+            logger.warning("cannot collect metrics for \(name)", metadata: ["error": "\(error)"])
         }
         return ClusterMetrics.text(of: clusters, at: wallNow(), isManaged: true)
     }

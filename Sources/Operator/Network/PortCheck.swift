@@ -15,7 +15,7 @@ package enum PortCheck: Hashable {
         var list: UnsafeMutablePointer<addrinfo>?
         let failed = unsafe getaddrinfo(address, String(port), &hints, &list)
         guard failed == 0, let info = unsafe list else {
-            return .impossible("\(address) is no IP address")
+            return .impossible("\(address) is not an IP address")
         }
         defer { unsafe freeaddrinfo(list) }
         let type = Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue)

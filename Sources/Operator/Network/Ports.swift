@@ -68,9 +68,9 @@ package final class Ports: Sendable {
         if let clash = Ports.all(in: slots).filter(others.contains).min() {
             throw OperatorError(
                 .portInUse,
-                "port \(clash) belongs to another cluster of this operator",
+                "port \(clash) is reserved by another cluster of this operator",
                 at: slots.first?.address ?? "",
-                remedy: "choose another spec.network.basePort, or 0 to have one chosen"
+                remedy: "choose another spec.network.basePort, or 0 to allocate ports automatically"
             )
         }
         try probe(slots)
@@ -108,7 +108,7 @@ package final class Ports: Sendable {
         throw failure
             ?? OperatorError(
                 .portInUse,
-                "all ports from \(network.basePort) to \(last) belong to other clusters",
+                "all ports from \(network.basePort) to \(last) are reserved by other clusters",
                 at: network.address,
                 remedy: "choose another spec.network.basePort"
             )
@@ -130,7 +130,7 @@ package final class Ports: Sendable {
             case .impossible(let why):
                 throw OperatorError(
                     .portInUse,
-                    "cannot listen here: \(why)",
+                    "cannot listen: \(why)",
                     at: hostPort(address, port),
                     remedy: "correct spec.network.address"
                 )
@@ -162,7 +162,7 @@ package final class Ports: Sendable {
             if case .impossible(let why)? = checks.first(where: { $0 != .free && $0 != .busy }) {
                 throw OperatorError(
                     .portInUse,
-                    "cannot listen here: \(why)",
+                    "cannot listen: \(why)",
                     at: address,
                     remedy: "correct spec.network.address"
                 )
@@ -171,7 +171,7 @@ package final class Ports: Sendable {
         }
         throw OperatorError(
             .portInUse,
-            "no block of \(Ports.block) free ports was found",
+            "cannot find a block of \(Ports.block) free ports",
             at: address,
             remedy: "set spec.network.basePort"
         )

@@ -19,7 +19,7 @@ extension ExitCause {
             _ = try BoltReader(file)
         } catch {
             guard case .damaged(let path, _, .truncated) = error else { return }
-            self = .corruption("\(path) ends before the last of its pages")
+            self = .corruption("\(path) is truncated")
         }
     }
 }

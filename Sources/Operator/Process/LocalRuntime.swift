@@ -87,8 +87,8 @@ package final class LocalRuntime: Runtime {
         guard monotonicNow() - last < .seconds(10) else {
             throw OperatorError(
                 .process,
-                "the look at what runs takes long",
-                remedy: "see whether a file system hangs on which some process has its data"
+                "the process scan is taking too long",
+                remedy: "check for a hung file system under a process's data directory"
             )
         }
         return 0
@@ -179,7 +179,11 @@ package final class LocalRuntime: Runtime {
         // Whom nobody here has started is no process of this runtime.
         case .none, .adopted: break
         case .running(let id, _):
-            throw OperatorError(.process, "process \(id) runs already", at: data)
+            throw OperatorError(
+                .process,
+                "process \(id) is already running on this data directory",
+                at: data
+            )
         case .foreign(let why):
             throw OperatorError(.foreign, why, at: data, remedy: "stop that process")
         }
@@ -196,14 +200,14 @@ package final class LocalRuntime: Runtime {
         guard id > 0 else {
             throw OperatorError(
                 .binaryMissing,
-                "the program cannot be executed: \(systemMessage(-id))",
+                "cannot execute the binary: \(systemMessage(-id))",
                 at: program
             )
         }
         // Our own child stays, at least as a zombie, until we take its exit status.
         do throws(OperatorError) {
             guard let facts = table.facts(id), try track(facts, data, isChild: true) else {
-                throw OperatorError(.process, "process \(id) cannot be seen in /proc", at: program)
+                throw OperatorError(.process, "process \(id) not found in /proc", at: program)
             }
         } catch {
             // Nobody would hold it: it must not go on.
@@ -233,7 +237,7 @@ package final class LocalRuntime: Runtime {
         guard result == 0 || result == -ESRCH else {
             throw OperatorError(
                 .process,
-                "the process cannot be stopped: \(systemMessage(-result))",
+                "cannot stop the process: \(systemMessage(-result))",
                 at: data
             )
         }
@@ -243,12 +247,12 @@ package final class LocalRuntime: Runtime {
     /// Sends a signal of somebody else's to a member, as an accident would.
     func signal(_ data: String, _ signal: Int32) throws(OperatorError) {
         guard let descriptor = state.withLock({ $0.running[data]?.descriptor }) else {
-            throw OperatorError(.process, "no member runs on this data", at: data)
+            throw OperatorError(.process, "no member is running on this data directory", at: data)
         }
         let result = clinux_pidfd_signal(descriptor, signal)
         guard result == 0 || result == -ESRCH else {
             let why = systemMessage(-result)
-            throw OperatorError(.process, "the process gets no signal: \(why)", at: data)
+            throw OperatorError(.process, "cannot signal the process: \(why)", at: data)
         }
     }
 
@@ -294,9 +298,9 @@ package final class LocalRuntime: Runtime {
         guard await ended.wait(atMost: .seconds(10)) else {
             throw OperatorError(
                 .process,
-                "the process does not end, not even when killed",
+                "the process did not exit after SIGKILL",
                 at: data,
-                remedy: "see what it waits for (state D in ps: the disk)"
+                remedy: "check for a hung disk (state D in `ps`)"
             )
         }
     }
@@ -317,13 +321,13 @@ package final class LocalRuntime: Runtime {
     private func objection(to process: ProcessFacts, _ all: [ProcessFacts]) -> String? {
         let who = "process \(process.id) (\(table.program(process)))"
         guard process.userID == geteuid() else {
-            return "\(who) of another user uses its data directory"
+            return "\(who) of another user is using the data directory"
         }
         guard table.runsOurProgram(process.id) else {
-            return "\(who) uses its data directory and was not started by an operator"
+            return "\(who) is using the data directory but was not started by an operator"
         }
         guard all.count == 1 else {
-            return "\(all.count) processes use its data directory: "
+            return "\(all.count) processes are using the data directory: "
                 + all.map { "\($0.id)" }.joined(separator: ", ")
         }
         return nil
@@ -340,7 +344,7 @@ package final class LocalRuntime: Runtime {
         guard descriptor >= 0 else {
             throw OperatorError(
                 .process,
-                "process \(process.id) cannot be held: \(systemMessage(-descriptor))",
+                "cannot open a pidfd for process \(process.id): \(systemMessage(-descriptor))",
                 at: data
             )
         }
@@ -379,7 +383,7 @@ package final class LocalRuntime: Runtime {
             close(descriptor)
             throw OperatorError(
                 .foreign,
-                "process \(process.id) uses it beside the one that does already",
+                "a second process (\(process.id)) is using the data directory",
                 at: data,
                 remedy: "stop process \(process.id)"
             )

@@ -59,8 +59,8 @@ final class Lookout: Sendable {
         }
         throw OperatorError(
             .process,
-            "the look at what runs does not end",
-            remedy: "see whether a disk hangs (state D in `ps`)"
+            "the process scan timed out",
+            remedy: "check for a hung disk (state D in `ps`)"
         )
     }
 

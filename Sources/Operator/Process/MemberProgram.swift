@@ -114,7 +114,7 @@ package final class MemberProgram: ProgramStore {
         guard let version = line.flatMap({ EtcdVersion($0.dropFirst(prefix.count)) }) else {
             throw OperatorError(
                 .binaryMissing,
-                "it does not say which etcd it is when asked with --version",
+                "the binary does not report an etcd version with --version",
                 at: source,
                 remedy: "correct spec.engine.etcd.binary"
             )
@@ -127,10 +127,10 @@ package final class MemberProgram: ProgramStore {
         guard unsafe access(source, X_OK) == 0 else {
             throw OperatorError(
                 .binaryMissing,
-                "the member's program cannot be executed: \(systemMessage(errno))",
+                "cannot execute the member binary: \(systemMessage(errno))",
                 at: source,
                 remedy: source.hasSuffix("/etcd-member")
-                    ? "build it, or name it with --member-binary"
+                    ? "build it, or pass its path with --member-binary"
                     : "install it, or correct spec.engine.etcd.binary"
             )
         }
@@ -141,7 +141,7 @@ package final class MemberProgram: ProgramStore {
         try checkAccess(source)
         do throws(DiskError) {
             guard let status = try disk.status(source), !status.isDirectory else {
-                throw DiskError(.other, "execute", source, reason: "it is a directory")
+                throw DiskError(.other, "execute", source, reason: "is a directory")
             }
             let pinned = place(try sum(source, status), source)
             return try isWhole(pinned) ? pinned : try copy(source, status)
@@ -164,10 +164,10 @@ package final class MemberProgram: ProgramStore {
         }
         throw OperatorError(
             .binaryMissing,
-            "the copy of the member's program is lost or damaged, and \(source) is not that "
-                + "program any more",
+            "the pinned copy of the member binary is missing or corrupt, and \(source) is no "
+                + "longer the same binary",
             at: path,
-            remedy: "put the program with SHA-256 \(pinned.sha256) there"
+            remedy: "put the binary with SHA-256 \(pinned.sha256) at this path"
         )
     }
 
@@ -204,7 +204,7 @@ package final class MemberProgram: ProgramStore {
         // A program that is open for writing cannot be executed.
         to.close()
         guard try disk.status(source) == status else {
-            throw DiskError(.other, "copy", source, reason: "it changed meanwhile")
+            throw DiskError(.other, "copy", source, reason: "the file changed while being copied")
         }
         let pinned = place(try sha256(temporary), source)
         let path = "\(folder)/\(pinned.program)"

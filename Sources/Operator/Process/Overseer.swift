@@ -15,28 +15,28 @@ package enum Overseer {
         guard let port = url.split(separator: ":").last.flatMap({ Int($0) }),
             let process = PortHolder().process(on: port)
         else {
-            return "no process of this machine is seen to listen at \(url); only clusters whose "
-                + "members all run here, as processes that this user may look at, are taken over"
+            return
+                "no local process found listening at \(url); all members must run on this machine, "
+                + "as processes that this user can inspect"
         }
-        let who = "process \(process), which listens at \(url),"
+        let who = "process \(process), listening at \(url),"
         if ProcFile.text("/proc/\(process)/cgroup")?.contains("kubepods") == true {
-            return "\(who) is of a pod, and kubelet would start it again"
+            return "\(who) runs in a pod, and kubelet would restart it"
         }
         let surroundings = Surroundings(of: process)
         if let unit = surroundings.unit {
             guard let settings = surroundings.settings else {
                 return
-                    "\(who) belongs to \(unit), whose files were not found; it may start it "
-                    + "again"
+                    "\(who) belongs to \(unit), which may restart it (unit files not found)"
             }
             if settings.restart != "no" {
-                return "\(who) belongs to \(unit), which would start it again "
-                    + "(Restart=\(settings.restart)); say Restart=no in it "
-                    + "(`systemctl edit \(unit)`)"
+                return
+                    "\(who) belongs to \(unit), which would restart it "
+                    + "(Restart=\(settings.restart)); set Restart=no (`systemctl edit \(unit)`)"
             }
         }
         if let parent = parent(of: process), known.contains(parent) {
-            return "\(who) is a child of \(parent), which would start it again"
+            return "\(who) is a child of \(parent), which would restart it"
         }
         return nil
     }

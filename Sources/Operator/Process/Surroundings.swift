@@ -79,21 +79,22 @@ package struct Surroundings: Hashable, Sendable {
         var warnings: [String] = []
         if endsContainer {
             warnings.append(
-                "the members end with this container, which ends with the operator; to have them "
-                    + "outlive it, run it outside, or in a container that has another main process"
+                "the members will stop when the operator exits, because this container stops with "
+                    + "it; to keep them running, run the operator on the host or in a container "
+                    + "with another main process"
             )
         }
         guard let unit else { return warnings }
         guard let settings else {
             return warnings + [
-                "the files of \(unit) were not found, so see for yourself that it says "
-                    + "KillMode=process; else members end with the operator"
+                "cannot find the unit files of \(unit); check that it sets KillMode=process, or "
+                    + "the members will stop with the operator"
             ]
         }
         if settings.endsMembers {
             warnings.append(
-                "\(unit) ends the members with the operator (KillMode=\(settings.killMode)); "
-                    + "set KillMode=process in it, as Manifests/systemd/etcd-operator.service does"
+                "\(unit) stops the members with the operator (KillMode=\(settings.killMode)); set "
+                    + "KillMode=process, as in Manifests/systemd/etcd-operator.service"
             )
         }
         if settings.outOfMemoryPolicy != "continue" {
@@ -101,8 +102,8 @@ package struct Surroundings: Hashable, Sendable {
                 settings.outOfMemoryPolicy == "kill"
                 ? "every member and the operator" : "the operator"
             warnings.append(
-                "\(unit) ends \(who) when one member runs out of memory "
-                    + "(OOMPolicy=\(settings.outOfMemoryPolicy)); set OOMPolicy=continue in it"
+                "\(unit) stops \(who) when one member runs out of memory "
+                    + "(OOMPolicy=\(settings.outOfMemoryPolicy)); set OOMPolicy=continue"
             )
         }
         return warnings

@@ -17,7 +17,7 @@ final class DirectoryWatch: Sendable {
         guard descriptor >= 0 else {
             throw OperatorError(
                 .process,
-                "changes of files cannot be watched: \(systemMessage(-descriptor))",
+                "cannot watch for file changes: \(systemMessage(-descriptor))",
                 remedy: "raise fs.inotify.max_user_instances"
             )
         }

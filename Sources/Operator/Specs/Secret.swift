@@ -3,8 +3,8 @@ func checkSecret(_ path: String) throws(OperatorError) {
     guard let mode = permissions(of: path), mode & 0o077 != 0 else { return }
     throw OperatorError(
         .refused,
-        "others than its owner may read or write this secret",
+        "the secret file is accessible to users other than its owner",
         at: path,
-        remedy: "`chmod 600 \(path)`"
+        remedy: "run `chmod 600 \(path)`"
     )
 }

@@ -178,8 +178,8 @@ package struct SpecCatalog: Sendable {
         }
         for file in files.keys.sorted().compactMap({ files[$0] }) {
             problems += file.backups.filter { declared[$0.cluster] == nil }.map { backup in
-                "\(file.path): warning: backup \(backup.metadata.name) is of \(backup.cluster), "
-                    + "which no file declares"
+                "\(file.path): warning: backup \(backup.metadata.name) refers to cluster "
+                    + "\(backup.cluster), which no file declares"
             }
         }
         for (name, old) in declared where claims[name] == nil {

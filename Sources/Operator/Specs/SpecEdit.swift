@@ -75,10 +75,10 @@ package struct SpecEdit: Hashable, Sendable {
     ) throws(OperatorError) {
         let old = SpecFile(path: path, bytes: text)
         if let error = old.errors.first {
-            throw OperatorError(.refused, "nothing is changed: \(error)")
+            throw OperatorError(.refused, "cannot edit an invalid spec file: \(error)")
         }
         guard let declared = old.clusters.first(where: { $0.name == name }) else {
-            throw OperatorError(.notFound, "it does not declare \(name)", at: path)
+            throw OperatorError(.notFound, "the file does not declare \(name)", at: path)
         }
         before = (record.flatMap(old.cluster(for:)) ?? declared).spec
         let field = "spec.\(change.field)"
@@ -98,7 +98,7 @@ package struct SpecEdit: Hashable, Sendable {
         } catch {
             throw OperatorError(
                 .refused,
-                "\(field) of \(name): \(error.message)",
+                "cannot set \(field) of \(name): \(error.message)",
                 at: "\(path):\(error.mark)"
             )
         }
@@ -111,9 +111,9 @@ package struct SpecEdit: Hashable, Sendable {
         guard new.clusters == wanted else {
             throw OperatorError(
                 .refused,
-                "more than \(field) of \(name) would change",
+                "cannot set \(field) of \(name) without changing other values",
                 at: "\(path):\(mark)",
-                remedy: "edit it by hand"
+                remedy: "edit the file manually"
             )
         }
         var after = before
@@ -133,7 +133,9 @@ package struct SpecEdit: Hashable, Sendable {
         let index = documents.firstIndex { node in
             EtcdCluster.decode(FieldTree(node), in: path.parent).resource?.name == name
         }
-        guard let index else { fatalError("\(path) declares \(name) and no document of it does") }
+        guard let index else {
+            fatalError("\(path) declares \(name), but none of its documents does")
+        }
         return index
     }
 }

@@ -13,21 +13,25 @@ package struct SpecReplacement {
     /// Reads the file that is to be replaced.
     package init(of path: String) throws(OperatorError) {
         guard let target = realPath(path) else {
-            throw OperatorError(.notFound, "it is not there: \(systemMessage(errno))", at: path)
+            throw OperatorError(
+                .notFound,
+                "cannot open the spec file: \(systemMessage(errno))",
+                at: path
+            )
         }
         var info = stat()
         guard unsafe stat(target, &info) == 0 else {
-            throw SpecReplacement.failure("inspect", target)
+            throw SpecReplacement.failure("stat the file", target)
         }
         guard info.st_mode & S_IFMT == S_IFREG else {
-            throw OperatorError(.refused, "it is no regular file", at: target)
+            throw OperatorError(.refused, "not a regular file", at: target)
         }
         guard info.st_nlink == 1 else {
             throw OperatorError(
                 .refused,
-                "it has another name (a hard link), which would keep the old text",
+                "cannot replace the file: it has a hard link, which would keep the old content",
                 at: target,
-                remedy: "edit it by hand"
+                remedy: "edit the file manually"
             )
         }
         self.target = target
@@ -42,7 +46,7 @@ package struct SpecReplacement {
         var template = Array(name.utf8CString)
         let descriptor = unsafe mkstemp(&template)
         guard descriptor >= 0 else {
-            throw SpecReplacement.failure("make a file beside it", target)
+            throw SpecReplacement.failure("create a temporary file in the same directory", target)
         }
         let temporary = String(
             decoding: template.dropLast().map(UInt8.init(bitPattern:)),
@@ -54,13 +58,13 @@ package struct SpecReplacement {
             guard try SpecReplacement.read(target) == text else {
                 throw OperatorError(
                     .refused,
-                    "somebody has changed it in this moment",
+                    "the file was modified during the edit",
                     at: target,
                     remedy: "try again"
                 )
             }
             guard unsafe rename(temporary, target) == 0 else {
-                throw SpecReplacement.failure("replace it", target)
+                throw SpecReplacement.failure("replace the file", target)
             }
         } catch {
             _ = unsafe unlink(temporary)
@@ -75,15 +79,15 @@ package struct SpecReplacement {
     private func fill(_ descriptor: Int32, _ bytes: [UInt8]) throws(OperatorError) {
         var own = stat()
         guard unsafe fstat(descriptor, &own) == 0 else {
-            throw SpecReplacement.failure("inspect", target)
+            throw SpecReplacement.failure("stat the file", target)
         }
         if own.st_uid != info.st_uid || own.st_gid != info.st_gid {
             guard fchown(descriptor, info.st_uid, info.st_gid) == 0 else {
-                throw SpecReplacement.failure("keep its owner", target)
+                throw SpecReplacement.failure("preserve the file's owner", target)
             }
         }
         guard fchmod(descriptor, info.st_mode & 0o7777) == 0 else {
-            throw SpecReplacement.failure("keep its mode", target)
+            throw SpecReplacement.failure("preserve the file's mode", target)
         }
         var rest = bytes[...]
         while !rest.isEmpty {
@@ -101,7 +105,7 @@ package struct SpecReplacement {
         do throws(DiskError) {
             return try FileDisk().read(path, maxSize: 1 << 20)
         } catch {
-            throw OperatorError(.state, "cannot be read: \(error.reason)", at: path)
+            throw OperatorError(.state, "cannot read the file: \(error.reason)", at: path)
         }
     }
 

@@ -62,7 +62,8 @@ package final class SpecWatcher: Sendable {
             do throws(DiskError) {
                 try look(at: path, &readings, &folders, &listed)
             } catch {
-                unreadable[path] = error.kind == .notFound ? "it is not there" : error.description
+                unreadable[path] =
+                    error.kind == .notFound ? "no such file or directory" : error.description
             }
         }
         let now = monotonicNow()
@@ -108,7 +109,7 @@ package final class SpecWatcher: Sendable {
             // lead to a disk that is away.
             guard let status = try disk.status(path) else {
                 if let target = try disk.target(of: path) {
-                    readings[path] = .unreadable("it leads to \(target), and nothing is there")
+                    readings[path] = .unreadable("dangling link to \(target)")
                 }
                 return
             }

@@ -42,17 +42,17 @@ package struct ClusterDirectory: Sendable {
         if found.cluster != name {
             throw OperatorError(
                 .state,
-                "it is the record of \(found.cluster)",
+                "this cluster record belongs to \(found.cluster)",
                 at: file,
-                remedy: "put it back where it was"
+                remedy: "move it back to that cluster's directory"
             )
         }
         if let flaw = found.flaw {
             throw OperatorError(
                 .state,
-                "it contradicts itself: \(flaw)",
+                "the cluster record is inconsistent: \(flaw)",
                 at: file,
-                remedy: "put back a copy (cluster.json.previous is the version before)"
+                remedy: "restore it from a copy (cluster.json.previous is the previous version)"
             )
         }
         // Only what this version writes is known by its bytes: another may have left something out.
@@ -113,7 +113,7 @@ package struct ClusterDirectory: Sendable {
         }
         // A status may be damaged without harm; then it is no trace.
         if let status = try? status(), let id = status.clusterID {
-            found.append("\(path)/status.json tells of cluster \(id)")
+            found.append("\(path)/status.json refers to cluster \(id)")
         }
         return found
     }
@@ -249,7 +249,7 @@ package struct ClusterDirectory: Sendable {
         let names = try names(path + "/members")
         do throws(DiskError) {
             if try disk.status(path + "/members") != nil, let problem = sentinelProblem(uid) {
-                throw DiskError(.notFound, "hold the data", path, reason: problem)
+                throw DiskError(.notFound, "lock the member data", path, reason: problem)
             }
             for name in names
             where try disk.status("\(path)/members/\(name)")?.isDirectory == true {
@@ -300,7 +300,11 @@ package struct ClusterDirectory: Sendable {
     /// for whoever wants to know why it left. One that a crash has interrupted is done again.
     func purge(_ data: String) throws(OperatorError) {
         guard data.hasPrefix(trash + "/") else {
-            throw OperatorError(.refused, "it is no trash of \(name)", at: data)
+            throw OperatorError(
+                .refused,
+                "cannot delete a path outside the trash of \(name)",
+                at: data
+            )
         }
         // Rule 12: somebody may have started it to look into it.
         let claim = try DataClaim(data: data, on: disk)
@@ -354,9 +358,9 @@ package struct ClusterDirectory: Sendable {
         let file = path + "/members/.sentinel"
         do throws(DiskError) {
             let text = String(decoding: try disk.read(file, maxSize: 256), as: UTF8.self)
-            return text == "\(uid)\n" ? nil : "\(file) names another cluster"
+            return text == "\(uid)\n" ? nil : "\(file) belongs to another cluster"
         } catch {
-            return "\(file) cannot be read (\(error.reason)): is its disk mounted?"
+            return "cannot read \(file) (\(error.reason)); check that its disk is mounted"
         }
     }
 

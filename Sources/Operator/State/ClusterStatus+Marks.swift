@@ -6,7 +6,7 @@ extension ClusterStatus {
     /// What is true after every process has ended, for `get` while no operator looks.
     mutating func markStopped(at now: Timestamp) {
         phase = Plan.Phase.stopped.rawValue
-        let message = "`down` was asked for"
+        let message = "`down` was requested"
         mark(.stopped, .false, reason: phase, message: message, at: now)
         for index in members.indices { members[index].processID = nil }
         plan = PlanStatus(reason: message)
@@ -17,8 +17,8 @@ extension ClusterStatus {
         phase = "Unknown"
         let reason = "OperatorStuck"
         let message =
-            "the look that the operator began at \(began) does not come back: a disk hangs, "
-            + "mostly. Nobody is healed until then, and what the members do is not known"
+            "the reconcile that began at \(began) is stuck; check `dmesg` for a hung disk. Until "
+            + "it finishes, member health is unknown and no member is healed"
         mark(.unknown, .unknown, reason: reason, message: message, at: now)
         set(.degraded, .true, reason: reason, message: message, at: now)
         plan = PlanStatus(reason: message, blockedBy: reason)
@@ -36,10 +36,10 @@ extension ClusterStatus {
             members[index].role = .unknown
             members[index].since = now
             members[index].processID = nil
-            members[index].message = "its process has ended since an operator looked"
+            members[index].message = "the process exited after the last reconcile"
         }
         readyReplicas = members.count { $0.health == .healthy }
-        let message = "\(readyReplicas) of \(members.count) members may serve"
+        let message = "at most \(readyReplicas) of \(members.count) members are healthy"
         set(.ready, .false, reason: "MembersNotServing", message: message, at: now)
         set(.degraded, .true, reason: "MembersNotServing", message: message, at: now)
         guard readyReplicas * 2 <= members.count else { return }
@@ -51,7 +51,10 @@ extension ClusterStatus {
         else { return }
         phase = Plan.Phase.stopped.rawValue
         set(.progressing, .false, reason: phase, message: "", at: now)
-        plan = PlanStatus(reason: "all members have ended", waitingFor: "an operator to start them")
+        plan = PlanStatus(
+            reason: "all members have exited",
+            waitingFor: "an operator to start them"
+        )
     }
 
     private mutating func mark(

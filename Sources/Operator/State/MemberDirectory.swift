@@ -83,8 +83,8 @@ package struct MemberDirectory: Sendable {
             }
             if try disk.status(path) != nil { return }
             guard try disk.status(folder)?.isDirectory == true else {
-                let reason = "there is no such folder; make it, or mount its disk"
-                throw DiskError(.notFound, "store", folder, reason: reason)
+                let reason = "no such directory; create it, or mount its disk"
+                throw DiskError(.notFound, "store member data", folder, reason: reason)
             }
             try disk.createDirectory(place)
             if try disk.status(home + "/.sentinel") == nil {
@@ -120,7 +120,7 @@ package struct MemberDirectory: Sendable {
             guard old.uid == identity.uid, owner == member else {
                 throw OperatorError(
                     .foreign,
-                    "it belongs to \(old.member) of cluster \(old.cluster)",
+                    "the directory belongs to member \(old.member) of cluster \(old.cluster)",
                     at: path,
                     remedy: "move it away"
                 )
@@ -171,7 +171,7 @@ package struct MemberDirectory: Sendable {
         if case .misplaced(let owner) = state(in: record) {
             throw OperatorError(
                 .foreign,
-                "the files of \(owner) have come to be in its place",
+                "cannot move the directory to the trash: it now holds the files of \(owner)",
                 at: path
             )
         }
@@ -206,7 +206,12 @@ package struct MemberDirectory: Sendable {
         }
         try onDisk { () throws(DiskError) in
             guard try disk.status(other.path) == nil else {
-                throw DiskError(.alreadyExists, "move to \(other.path)", path, reason: "in the way")
+                throw DiskError(
+                    .alreadyExists,
+                    "move to \(other.path)",
+                    path,
+                    reason: "path exists"
+                )
             }
             try disk.rename(path, to: other.path)
             try disk.syncDirectory(path.parent)
@@ -224,7 +229,7 @@ package struct MemberDirectory: Sendable {
     private func damage() throws(DiskError) -> String? {
         guard try disk.status(damageMark) != nil else { return nil }
         let text = String(decoding: try disk.read(damageMark, maxSize: 64 << 10), as: UTF8.self)
-        return "it \(text.prefix { !$0.isNewline }); remove \(damageMark) to have it tried again"
+        return "the member \(text.prefix { !$0.isNewline }); remove \(damageMark) to retry it"
     }
 
     /// What the directory is (safety rule 5). Every answer but `unknown` needs evidence.
@@ -233,20 +238,20 @@ package struct MemberDirectory: Sendable {
         do throws(DiskError) {
             if let link = try danglingLink() {
                 if try hasLost(link, record.uid) { return .gone }
-                return .unknown("\(link) leads nowhere; mount the disk that it leads to")
+                return .unknown("\(link) is a dangling link; mount the disk that it points to")
             }
             guard let status = try disk.status(path) else {
                 // What is put aside has a name that is no member's: it asks no further.
                 let waits = record.member(member) != nil && isAside(record)
                 return waits ? .aside : .gone
             }
-            guard status.isDirectory else { return .foreign("\(path) is no directory") }
+            guard status.isDirectory else { return .foreign("\(path) is not a directory") }
             switch try readIdentity() {
             case .absent:
                 guard try isUsed() else { return .empty }
                 // Its log names the member as well, and `stamp` writes down again what got lost.
                 guard let owner = try loggedOwner(in: record) else {
-                    return .foreign("\(data) has files and nothing says whose they are")
+                    return .foreign("\(data) contains files of an unidentified member")
                 }
                 if owner != member { return .misplaced(owner: owner) }
             case .unusable(let why):
@@ -369,9 +374,9 @@ package struct DataClaim: Sendable {
             guard error.kind == .locked else { throw OperatorError(state: error) }
             throw OperatorError(
                 .foreign,
-                "another process uses the data and holds its lock",
+                "the data directory is locked by another process",
                 at: error.path,
-                remedy: "find it (`fuser \(error.path)`, also in containers) and stop it"
+                remedy: "find the process (`fuser \(error.path)`, also in containers) and stop it"
             )
         }
         self.locks = locks

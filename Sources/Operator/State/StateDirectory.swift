@@ -41,11 +41,11 @@ package struct StateDirectory: Sendable {
             let isElsewhere = absolute != service && (try? disk.status(service)) != nil
             throw OperatorError(
                 .notFound,
-                names == nil ? "there is no state directory" : "this is no state directory",
+                names == nil ? "state directory not found" : "not a state directory",
                 at: absolute,
                 remedy: isElsewhere
-                    ? "there is one in \(service): name it with --state-dir"
-                    : "start an operator with `etcd-operator run`, or name another --state-dir"
+                    ? "found one in \(service); select it with --state-dir"
+                    : "start an operator with `etcd-operator run`, or pass another --state-dir"
             )
         }
         root = disk is FileDisk ? realPath(absolute) ?? absolute : absolute
@@ -74,9 +74,9 @@ package struct StateDirectory: Sendable {
             if !isThere, !canBeMade, !withParents {
                 throw DiskError(
                     .notFound,
-                    "make the state directory",
+                    "create the state directory",
                     absolute,
-                    reason: "\(absolute.parent) is no directory; make it, or mount its disk"
+                    reason: "\(absolute.parent) is not a directory; create it, or mount its disk"
                 )
             }
         } catch {
@@ -85,10 +85,9 @@ package struct StateDirectory: Sendable {
         if isNew, disk is FileDisk, let missing = mounts.missing(for: absolute) {
             throw OperatorError(
                 .state,
-                "nothing is there, and /etc/fstab has a file system for \(missing) that is not "
-                    + "mounted",
+                "no state found, and \(missing) is listed in /etc/fstab but not mounted",
                 at: absolute,
-                remedy: "`mount \(missing)`"
+                remedy: "run `mount \(missing)`"
             )
         }
         if !isNew { try checkOwner(of: absolute + "/clusters", on: disk) }
@@ -260,7 +259,8 @@ package final class StateLock: Sendable {
             let holder = text?.split(separator: "\n").first.flatMap { Int32($0) }
             throw OperatorError(
                 .locked,
-                "another operator \(holder.map { "(process \($0)) " } ?? "")manages this directory",
+                "the state directory is locked by another operator"
+                    + (holder.map { " (process \($0))" } ?? ""),
                 at: path,
                 remedy: "stop it first, or use another --state-dir"
             )
@@ -296,8 +296,8 @@ func checkOwner(of folder: String, on disk: any Disk) throws(OperatorError) {
     guard disk is FileDisk, let owner = owner(of: folder), owner != effectiveUser() else { return }
     throw OperatorError(
         .refused,
-        "it belongs to user \(owner), and this is user \(effectiveUser())",
+        "owned by user \(owner), but this process runs as user \(effectiveUser())",
         at: folder,
-        remedy: "do it as that user (`sudo -u '#\(owner)' ...`)"
+        remedy: "run the command as the owner (`sudo -u '#\(owner)' ...`)"
     )
 }

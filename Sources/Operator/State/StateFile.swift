@@ -31,34 +31,34 @@ package enum StateFile {
     ) throws(Unusable) -> Value {
         var rest = bytes[...]
         guard take("{\"format\":", from: &rest) else {
-            throw Unusable(reason: "it is no state file")
+            throw Unusable(reason: "not a state file")
         }
         let digits = rest.prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
         rest = rest.dropFirst(digits.count)
         guard let found = Int(String(decoding: digits, as: UTF8.self)) else {
-            throw Unusable(reason: "it is no state file")
+            throw Unusable(reason: "not a state file")
         }
         guard found == format else {
             let age = found > format ? "newer" : "older"
-            let reason = "its format \(found) is \(age) than this program understands (\(format))"
+            let reason = "format \(found) is \(age) than the supported format \(format)"
             throw Unusable(reason: reason)
         }
         guard take(",\"crc32c\":\"", from: &rest) else {
-            throw Unusable(reason: "it is damaged")
+            throw Unusable(reason: "the file is corrupt")
         }
         let sum = String(decoding: rest.prefix(8), as: UTF8.self)
         rest = rest.dropFirst(8)
         guard take("\",\"body\":", from: &rest), rest.suffix(2).elementsEqual("}\n".utf8) else {
-            throw Unusable(reason: "it is damaged")
+            throw Unusable(reason: "the file is corrupt")
         }
         let body = rest.dropLast(2)
         guard checksum(body) == sum else {
-            throw Unusable(reason: "its checksum does not fit its content")
+            throw Unusable(reason: "checksum mismatch")
         }
         do {
             return try JSON.decode(type, from: body)
         } catch {
-            throw Unusable(reason: "its content makes no sense: \(error)")
+            throw Unusable(reason: "cannot decode the content: \(error)")
         }
     }
 
@@ -94,9 +94,10 @@ package enum StateFile {
         } catch {
             throw OperatorError(
                 .state,
-                "it cannot be used: \(error.reason)",
+                "cannot load the state file: \(error.reason)",
                 at: path,
-                remedy: "put back a copy, if there is one (\(path).previous is the version before)"
+                remedy: "restore it from a copy if you have one "
+                    + "(\(path).previous is the previous version)"
             )
         }
     }
@@ -171,9 +172,9 @@ extension OperatorError {
             case .permissionDenied:
                 [error.path, error.path.parent, error.path.parent.parent].lazy
                     .compactMap { owner(of: $0) }.first { $0 != effectiveUser() }
-                    .map { "it belongs to user \($0): do it as that user (`sudo -u '#\($0)' ...`)" }
+                    .map { "run the command as the owner, user \($0) (`sudo -u '#\($0)' ...`)" }
                     ?? "make it readable and writable for this user"
-            case .noSpace: "free some space on its file system"
+            case .noSpace: "free up space on its file system"
             case .ioFailure: "check the disk"
             default: ""
             }
