@@ -83,7 +83,7 @@ package struct BackupObservation: Hashable, Sendable {
 
     fileprivate var zoneProblem: String? {
         unknownZone.map {
-            "this machine knows no time zone \($0), so the schedule is in UTC (install tzdata)"
+            "time zone \($0) is unknown on this host, so the schedule uses UTC (install tzdata)"
         }
     }
 }
@@ -118,10 +118,10 @@ package func backupDue(_ seen: Observation) -> BackupOrder? {
         guard now.since(tried) >= pause else { return nil }
     }
     if let request = seen.backupRequests.first(where: { backups.requested[$0] == nil }) {
-        return BackupOrder("\(EtcdBackup.kind) \(request) asks for it", for: request)
+        return BackupOrder("requested by \(EtcdBackup.kind) \(request)", for: request)
     }
     if let edit = seen.editThatNeedsBackup(record) {
-        return BackupOrder("\(edit) changes, and that begins with one")
+        return BackupOrder("\(edit) changed, which requires a backup before the rollout")
     }
     let isContinuous = seen.spec.backup.continuous.isEnabled
     // A new life is worth nothing to the store until it has a backup of it.
@@ -129,25 +129,25 @@ package func backupDue(_ seen: Observation) -> BackupOrder? {
     guard seen.spec.backup.schedule != nil || backups.hasUnsaved || isContinuous || isNewLife
     else { return nil }
     guard let last = backups.last, last.incarnation == record.incarnation else {
-        return BackupOrder("there is none yet")
+        return BackupOrder("the cluster has no backup yet")
     }
     if let drill = backups.drill, drill.hasFoundDamage, last.time < drill.time {
-        return BackupOrder("what there is could not be restored")
+        return BackupOrder("the restore drill found a damaged backup")
     }
     if isContinuous, let needed = backups.logNeeds {
-        return BackupOrder("the log of changes begins anew: \(needed)")
+        return BackupOrder("the delta log needs a new full backup: \(needed)")
     }
     // Without a schedule the log would grow for ever, and so would the time that a restore takes.
     if seen.spec.backup.schedule == nil, isContinuous, now.since(last.time) >= .seconds(86_400) {
-        return BackupOrder("the log of changes is a day long")
+        return BackupOrder("the delta log spans 24 hours since the last full backup")
     }
     // A clock that had run far ahead must not keep the schedule silent until then.
     if last.time.since(now) > .seconds(300) {
         if let tried = backups.tried, tried <= now, now.since(tried) < .seconds(3600) { return nil }
-        return BackupOrder("the last one is of the future")
+        return BackupOrder("the latest backup is dated in the future")
     }
     guard let next = backups.next, next <= now else { return nil }
-    return BackupOrder("it was due at \(next)")
+    return BackupOrder("scheduled for \(next)")
 }
 
 /// Whether the delta log can be written now: it begins with a full backup.
@@ -224,7 +224,7 @@ extension Observation {
     /// What became of the backups that were asked for by an `EtcdBackup`, by its name.
     package func backupRequestStatus(_ request: String) -> EtcdBackup.Status {
         guard let backups else {
-            return .init(.pending, message: "\(name) has no spec.backup.store to put it in")
+            return .init(.pending, message: "cluster \(name) has no spec.backup.store")
         }
         guard let backup = backups.requested[request] else {
             return .init(
@@ -243,11 +243,11 @@ extension Observation {
     /// Why none can be taken now; nil when one can.
     private var hindranceToBackups: String? {
         guard case .read(let record) = record, record.phase == .bootstrapped else {
-            return "the cluster does not serve yet"
+            return "the cluster is not bootstrapped yet"
         }
         if spec.paused { return "the cluster is paused" }
         if record.desired != .up || spec.replicas == 0 { return "the cluster is down" }
-        return Electorate(self)?.hasQuorum == true ? nil : "no quorum serves"
+        return Electorate(self)?.hasQuorum == true ? nil : "the cluster has no quorum"
     }
 
     /// What the status says of backups; nil where the spec names no store.
@@ -285,38 +285,42 @@ extension Observation {
         var trouble = backups.failure.map { ": \($0)" } ?? ""
         if let failure = backups.failure, backups.last != nil {
             let when = backups.tried.map { " at \(Timestamp(seconds: $0.seconds))" } ?? ""
-            trouble = "; the last try\(when) failed: \(failure)"
+            trouble = "; the last attempt\(when) failed: \(failure)"
         }
         if let problem = backups.problems.first { return (.false, "BackupDamaged", problem) }
         if let refusal { return (.false, "BackupFailing", refusal) }
         guard let last = backups.last else {
-            if backups.failure == nil { return (.unknown, "NoBackup", "there is none yet") }
-            return (.false, "BackupFailing", "there is none\(trouble)")
+            if backups.failure == nil {
+                return (.unknown, "NoBackup", "the cluster has no backup yet")
+            }
+            return (.false, "BackupFailing", "the cluster has no backup\(trouble)")
         }
         let objectives = spec.backup.objectives
         // What was saved since counts as well.
         let log = spec.backup.continuous.isEnabled ? backups.log : nil
         if let log, isOld(log), log.failure != nil || hasHadTime(for: log) {
             let since = log.time.map { " since \($0)" } ?? ""
-            let failure = log.failure ?? "whoever saves them does not get on"
-            return (.false, "LogFailing", "changes\(since) are not saved: \(failure)")
+            let failure = log.failure ?? "the delta log writer is not making progress"
+            return (.false, "LogFailing", "changes\(since) are not backed up: \(failure)")
         }
         if spec.backup.continuous.isEnabled, backups.failures > 0, let need = backups.logNeeds {
             // What is saved meanwhile leads nowhere without it.
-            return (.false, "LogFailing", "the log needs a full backup, since \(need)\(trouble)")
+            return (
+                .false, "LogFailing", "the delta log needs a new full backup: \(need)\(trouble)"
+            )
         }
         let age = now.wall.since(max(last.time, log?.time ?? last.time))
         let isOverdue = backups.afterNext.map { $0 <= now.wall } ?? false
         let isLate = isOverdue || objectives.rpo > .zero && age > objectives.rpo
-        let what = "the newest is \(last.name), at revision \(last.revision)"
+        let what = "the latest backup is \(last.name), at revision \(last.revision)"
         if isLate { return (.false, "BackupOverdue", what + trouble) }
         if objectives.rto > .zero, let (what, took, _) = lastRestore, took > objectives.rto {
             let what = "\(what) took \(took.text)"
-            return (.false, "RestoreSlow", "\(what), and spec.backup.objectives.rto is less")
+            return (.false, "RestoreSlow", "\(what), which exceeds spec.backup.objectives.rto")
         }
         let guarding =
             backups.isUnguarded
-            ? "; this store cannot keep a second operator from writing to it at the same time" : ""
+            ? "; this backup store cannot prevent concurrent writes by a second operator" : ""
         let zone = backups.zoneProblem.map { "; \($0)" } ?? ""
         return (.true, "BackupTaken", what + trouble + guarding + zone)
     }
@@ -347,7 +351,7 @@ extension Observation {
             }
         }
         if let drill = backups?.drill, drill.failure == nil {
-            known.append(("restoring \(drill.source) into one member", drill.took, drill.time))
+            known.append(("the restore drill of \(drill.source)", drill.took, drill.time))
         }
         return known.max { $0.begun < $1.begun }
     }

@@ -372,16 +372,18 @@ extension ClusterRecord {
 
     /// Why the record cannot be one that this program wrote; nil when it can.
     package var flaw: String? {
-        if members.isEmpty { return "it names no member" }
-        if Set(members.map(\.name)).count != members.count { return "two members have one name" }
+        if members.isEmpty { return "it lists no members" }
+        if Set(members.map(\.name)).count != members.count {
+            return "two members have the same name"
+        }
         let isPair = { (slot: Slot) in
             (0..<Slot.count).contains(slot.number) && (1...65_500).contains(slot.block)
         }
         if let lost = members.first(where: { !isPair($0.slot) }) {
-            return "\(lost.name) has no port"
+            return "\(lost.name) has no valid port"
         }
         let addresses = members.map { hostPort($0.slot.address, $0.slot.clientPort) }
-        if Set(addresses).count != members.count { return "two members have one address" }
+        if Set(addresses).count != members.count { return "two members have the same address" }
         return nil
     }
 }

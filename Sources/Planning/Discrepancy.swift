@@ -28,7 +28,7 @@ package struct Discrepancy: Hashable, Sendable, Codable {
                 subject: record.name,
                 what: change.path,
                 wanted: change.wanted,
-                found: "\(change.applied), accepted last"
+                found: "\(change.applied) (last accepted)"
             )
         }
         let members = record.members.flatMap { member in
@@ -39,7 +39,7 @@ package struct Discrepancy: Hashable, Sendable, Codable {
 
     private static func ofFile(_ record: ClusterRecord, _ mistake: String?) -> [Discrepancy] {
         guard let mistake else { return [] }
-        let found = "generation \(record.accepted.metadata.generation), accepted last"
+        let found = "generation \(record.accepted.metadata.generation) (last accepted)"
         return [
             Discrepancy(subject: record.name, what: "file", wanted: mistake, found: found)
         ]
@@ -47,7 +47,7 @@ package struct Discrepancy: Hashable, Sendable, Codable {
 
     private static func ofOrder(_ record: ClusterRecord) -> [Discrepancy] {
         guard record.desired != .up, record.accepted.spec.replicas > 0 else { return [] }
-        let found = "\(record.desired.rawValue), as was ordered"
+        let found = "\(record.desired.rawValue) (as requested)"
         return [Discrepancy(subject: record.name, what: "state", wanted: "up", found: found)]
     }
 

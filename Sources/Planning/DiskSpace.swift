@@ -45,7 +45,7 @@ package struct DiskSpace: Hashable, Sendable {
     /// There is nothing left for members.
     var isFull: Bool { free < DiskSpace.least.bytes }
 
-    static var remedy: String { "it is started again when \(least) are free" }
+    static var remedy: String { "it will be restarted when \(least) of disk space is free" }
 
     /// There is room for so much more, and the reserve stays.
     fileprivate func hasRoom(for bytes: Int64) -> Bool {
@@ -54,9 +54,9 @@ package struct DiskSpace: Hashable, Sendable {
 
     fileprivate var summary: String {
         let place =
-            folder.map { "in \($0), for \(members.joined(separator: ", "))" }
-            ?? "where the state directory is"
-        return "less than \(DiskSpace.reserve) are free \(place)"
+            folder.map { "in \($0) (used by \(members.joined(separator: ", ")))" }
+            ?? "on the state directory's volume"
+        return "less than \(DiskSpace.reserve) is free \(place)"
     }
 }
 
@@ -72,8 +72,9 @@ extension Observation {
             return !space.hasRoom(for: probe?.dbSizeInUse ?? probe?.dbSize ?? 0)
         }
         guard let first = cramped.first else { return (members, nil) }
-        let place = space(of: first.name)?.folder.map { "in \($0)" } ?? "on the disk"
-        let lack = "there is no room \(place) to write the database of \(first.name) anew"
+        let place =
+            space(of: first.name)?.folder.map { "in \($0)" } ?? "on the state directory's volume"
+        let lack = "not enough free space \(place) to defragment \(first.name)"
         return (members.filter { !cramped.contains($0) }, lack)
     }
 
@@ -89,8 +90,8 @@ extension Observation {
         let known = disks.first { $0.folder == folder } ?? space
         let copy = serving.compactMap(\.probe.dbSize).max() ?? 0
         guard let known, !known.hasRoom(for: copy) else { return nil }
-        let place = known.folder.map { "in \($0)" } ?? "on the disk"
-        return "there is no room \(place) for another copy of the data"
+        let place = known.folder.map { "in \($0)" } ?? "on the state directory's volume"
+        return "not enough free space \(place) for another copy of the data"
     }
 
     /// What is left for a member; nil where nobody knows.
@@ -116,8 +117,8 @@ func purge(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         guard let spent = trash.first(where: { $0.at < backup.time }) else { continue }
         return .act(
             [.purge(data: spent.path)],
-            because: "\(space.summary), and all that \(spent.member) had is with every member "
-                + "and in backup \(backup.name)",
+            because: "\(space.summary), and the data of removed member \(spent.member) is on every "
+                + "member and in backup \(backup.name)",
             .recovering
         )
     }
@@ -135,7 +136,7 @@ func noteDiskPressure(
         findings.note(
             .degraded,
             "DiskPressure",
-            "\(space.summary): members end when nothing is. \(advice(space, record, seen))",
+            "\(space.summary); members exit when the disk is full. \(advice(space, record, seen))",
             member: space.members.first ?? ""
         )
     }
@@ -146,18 +147,18 @@ private func advice(
     _ record: ClusterRecord,
     _ seen: Observation
 ) -> String {
-    if space.trash.isEmpty { return "Free some; the cluster's trash has nothing that can go" }
+    if space.trash.isEmpty { return "Free up space; the cluster's trash has nothing to delete" }
     let spent = seen.spentTrash(on: space, record)
     let size = Quantity(bytes: space.trash.reduce(0) { $0 + $1.bytes })
     if spent.isEmpty {
-        return "The cluster's trash holds \(size), which should stay until all members serve, "
-            + "their data was found equal, and you have a backup"
+        return "The cluster's trash holds \(size); keep it until all members are healthy, their "
+            + "data hashes match, and you have a backup"
     }
     let paths = spent.map { quoted($0.path) }.joined(separator: " ")
     let freed = Quantity(bytes: spent.reduce(0) { $0 + $1.bytes })
     return
-        "All members serve and hold the same, so what members that have left had is of no use to "
-        + "the cluster: `rm -r \(paths)` frees \(freed)"
+        "All members are healthy and their data hashes match, so the data of removed members is "
+        + "not needed: `rm -r \(paths)` frees \(freed)"
 }
 
 /// As a shell takes it for one word.

@@ -21,7 +21,7 @@ package struct DrillObservation: Hashable, Sendable, Codable {
     }
 
     /// What one that has passed has shown.
-    package var summary: String { "\(source): restored within \(took.text), and as it was saved" }
+    package var summary: String { "\(source): restored and verified in \(took.text)" }
 }
 
 /// Whether the backups are to be restored now, to see whether they can be.
@@ -58,7 +58,7 @@ extension Observation {
     var drillHealth: (status: Condition.Status, reason: String, message: String)? {
         guard let drill = backups?.drill else {
             guard backups != nil, spec.backup.drillSchedule != nil else { return nil }
-            return (.unknown, "NoDrill", "no backup was restored yet to see whether it can be")
+            return (.unknown, "NoDrill", "no restore drill has run yet")
         }
         if let failure = drill.failure { return (.false, "DrillFailed", failure) }
         return (.true, "DrillPassed", drill.summary)

@@ -193,21 +193,21 @@ extension ExitCause: CustomStringConvertible {
     /// Without the process's own words.
     package var summary: String {
         switch self {
-        case .clean: "ended by itself"
+        case .clean: "exited with code 0"
         case .stopped: "was stopped"
-        case .configuration: "refused its configuration"
+        case .configuration: "rejected its configuration"
         case .binaryMissing: "could not be executed"
-        case .portInUse: "could not listen"
-        case .dataLocked: "found its data in use"
+        case .portInUse: "could not listen on its address"
+        case .dataLocked: "found its data directory locked"
         case .outOfMemory: "ran out of memory"
         case .noSpace: "ran out of disk space"
-        case .corruption: "found its data corrupt"
-        case .diskFailure: "could not use its disk"
+        case .corruption: "detected data corruption"
+        case .diskFailure: "hit a disk or permission error"
         case .refused: "refused to run"
-        case .signal(let number): "was ended by signal \(number)"
+        case .signal(let number): "was killed by signal \(number)"
         case .failed(let code, _):
-            code < 0 ? "could not be started" : "failed with exit code \(code)"
-        case .unseen: "ended while no operator was its parent"
+            code < 0 ? "could not be started" : "exited with code \(code)"
+        case .unseen: "exited with an unknown status (started by an earlier operator process)"
         }
     }
 

@@ -41,11 +41,11 @@ package struct Forecast: Hashable, Sendable {
         let away = (status?.members ?? []).filter { $0.health != .healthy }.map(\.name)
         reservation =
             if let step = rehearsal.surprise {
-                "what comes after this nobody can tell beforehand: \(step)"
+                "the dry run cannot predict the steps after \"\(step)\""
             } else if record.desired == .down {
-                "the cluster is down: this is what happens after `up`"
+                "the cluster is down; the change takes effect after `etcd-operator up`"
             } else if !away.isEmpty, !acts.isEmpty {
-                "\(away.joined(separator: ", ")) would have to serve first"
+                "\(away.joined(separator: ", ")) must become healthy first"
             } else {
                 nil
             }
@@ -59,7 +59,10 @@ extension ClusterRecord {
     /// Why nobody can tell what an edit would bring about; nil when that can be rehearsed.
     fileprivate var doubt: String? {
         if desired == .deleted { return "the cluster is being deleted" }
-        if recovery != nil { return "the cluster is being built anew, and gets it then" }
-        return phase == .bootstrapped ? nil : "the cluster has not served yet, and begins with it"
+        if recovery != nil {
+            return "a recovery or restore is in progress; the change takes effect afterwards"
+        }
+        return phase == .bootstrapped
+            ? nil : "the cluster is not bootstrapped yet; it will start with this spec"
     }
 }

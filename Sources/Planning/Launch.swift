@@ -44,27 +44,27 @@ enum Launch: Hashable {
         case .foreign(let why):
             return .refuse(reason: "ForeignData", message: "\(member.name): \(why)")
         case .misplaced(let owner):
-            let message = "the directory in \(member.name)'s place is \(owner)'s"
+            let message = "the directory at \(member.name)'s path belongs to \(owner)"
             return .refuse(reason: "ForeignData", message: message)
         case .aside:
             return .notYet
         case .unknown(let why):
             return .refuse(reason: "DirectoryUnknown", message: "\(member.name): \(why)")
         case .damaged(let why):
-            let message = "\(member.name): its data is damaged (\(why)); it stays stopped"
+            let message = "\(member.name)'s data is damaged (\(why)), so it will not be restarted"
             return record.phase == .bootstrapped
                 ? .lost(.dataDamaged, message: message)
                 : .refuse(reason: "DataDamaged", message: message)
         case .intact:
             return record.phase == .planned || member.id == nil
-                ? refusal(member, "data is there before anything was started")
+                ? refusal(member, "its directory has data although it was never started")
                 : .start(.existing)
         case .empty, .gone:
             break
         }
         switch record.phase {
         case .planned:
-            return refusal(member, "nothing may be started before that is written down")
+            return refusal(member, "cannot start before the bootstrap is recorded in cluster.json")
         case .started where !member.launched:
             return .start(.new)
         case .started:
@@ -73,9 +73,9 @@ enum Launch: Hashable {
             }
             return refusal(
                 member,
-                "it was started once and has no log; seeding it again could lose what it promised. "
-                    + "If this cluster never served, delete it and declare it again: "
-                    + "`etcd-operator delete \(record.cluster.argument)`"
+                "it was started before but has no WAL; bootstrapping it again could lose "
+                    + "acknowledged writes. If this cluster never served clients, delete it "
+                    + "(`etcd-operator delete \(record.cluster.argument)`) and create it again"
             )
         case .bootstrapped where member.id == nil:
             return .notYet
@@ -89,8 +89,8 @@ enum Launch: Hashable {
             }
             return .lost(
                 .dataLost,
-                message: "\(member.name): its data is gone; an empty member under its name could "
-                    + "undo what it promised, so it stays stopped"
+                message: "\(member.name) has lost its data, and restarting it empty could lose "
+                    + "acknowledged writes"
             )
         }
     }

@@ -112,8 +112,8 @@ extension Observation {
     /// Why some member does not let the operator in, and what helps; nil where all do.
     var refusal: String? {
         members.first { $0.probe.verdict == .refusedMe }.map { member in
-            "\(member.name) does not let the operator in (\(member.probe.message)): see to it that "
-                + "spec.auth.credentialsFile names a user with the role root"
+            "\(member.name) denied the operator access (\(member.probe.message)): check that "
+                + "spec.auth.credentialsFile names a user with the root role"
         }
     }
 

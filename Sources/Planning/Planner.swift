@@ -128,8 +128,8 @@ private func steady(_ seen: Observation, _ findings: Findings) -> Plan {
     } else if let first = starting.first {
         let soon = starting.contains { $0.isYoung(at: seen.now) }
         plan = .wait(
-            for: "\(first.name) to serve",
-            because: "\(counted(starting.count, "member")) of \(record.members.count) not serving",
+            for: "\(first.name) to become healthy",
+            because: "\(starting.count) of \(counted(record.members.count, "member")) not healthy",
             .recovering,
             recheckAfter: soon ? .milliseconds(200) : .milliseconds(500)
         )
@@ -137,7 +137,7 @@ private func steady(_ seen: Observation, _ findings: Findings) -> Plan {
         plan = refusal
     } else {
         plan = Plan(
-            reason: "\(counted(record.members.count, "member")) serving",
+            reason: "\(counted(record.members.count, "member")) healthy",
             phase: .running,
             recheckAfter: .seconds(10)
         )

@@ -56,7 +56,7 @@ package struct Rehearsal {
 
     package var record: ClusterRecord {
         guard case .read(let record) = seen.record else {
-            fatalError("nothing is rehearsed without a record")
+            fatalError("a dry run needs a cluster record")
         }
         return record
     }

@@ -139,7 +139,12 @@ extension ClusterRecord {
     package mutating func inherit(_ past: FormerLives, at now: Timestamp) {
         predecessors = Set((predecessors ?? []) + past.uids).sorted()
         for id in past.restores where !hasRestored(id) && !isAutomatic(id) {
-            var restore = RestoreRecord(id: id, begun: now, source: "an earlier life", revision: 0)
+            var restore = RestoreRecord(
+                id: id,
+                begun: now,
+                source: "an earlier cluster with this name",
+                revision: 0
+            )
             restore.isDone = true
             restores = (restores ?? []) + [restore]
         }
@@ -254,8 +259,11 @@ private func isAutomatic(_ id: String) -> Bool { id == formerLife || id.hasPrefi
 
 /// What is done before a restore begins.
 func preparation(of wanted: ClusterSpec.Restore, in record: ClusterRecord) -> String {
-    if wanted.id == formerLife { return "the store is asked for backups of an earlier life" }
-    return "the backup is fetched" + (record.phase == .bootstrapped ? "; the members serve on" : "")
+    if wanted.id == formerLife {
+        return "checking the backup store for backups of an earlier cluster with this name"
+    }
+    return "fetching the backup"
+        + (record.phase == .bootstrapped ? "; the members keep running" : "")
 }
 
 extension Observation {

@@ -42,21 +42,26 @@ extension Observation {
         guard case .read(let record) = record, let last = comparisons.last else { return nil }
         let revision = "at revision \(last.revision)"
         return switch last.verdict(voters: record.members.filter(\.isVoter).map(\.name)) {
-        case .agreed: (.true, "Equal", "all voters hold the same \(revision)")
+        case .agreed: (.true, "Equal", "all voters' data hashes match \(revision)")
         case .minority(let names):
             (
                 .false, "DataDiffers",
-                "\(names.joined(separator: ", ")) and the others differ \(revision)"
+                "the data of \(names.joined(separator: ", ")) differs from the majority's "
+                    + "\(revision)"
             )
-        case .split: (.false, "DataDiverged", "no majority holds the same \(revision)")
+        case .split:
+            (.false, "DataDiverged", "no majority of voters has the same data hash \(revision)")
         case .stalled(let names):
             (
                 .false, "DataDiverged",
-                "what follows revision \(last.revision) is missing from "
+                "writes after revision \(last.revision) are missing from "
                     + names.joined(separator: ", ")
             )
         case .undecided:
-            (.unknown, "DataUncompared", "voters differ \(revision), and not all were compared")
+            (
+                .unknown, "DataUncompared",
+                "data hashes differ \(revision), and not all voters were compared"
+            )
         case .unknown:
             (.unknown, "DataUncompared", "not all voters could be compared \(revision)")
         }
@@ -158,7 +163,7 @@ private func message(of member: MemberObservation) -> String {
     if !member.isRunning, let exit = member.exits.last { return "\(exit.cause)" }
     return switch member.directory {
     case .damaged(let why), .foreign(let why), .unknown(let why): why
-    case .misplaced(let owner): "in its place is the directory of \(owner)"
+    case .misplaced(let owner): "the directory at its path belongs to \(owner)"
     case .intact, .empty, .gone, .aside: ""
     }
 }
@@ -179,9 +184,9 @@ private func judge(
     let closed = seen.members.count { $0.isRunning && $0.probe.verdict == .refusedMe }
     let mayServe = !quorum && closed > 0 && healthy + closed > voters / 2
     let count =
-        "\(healthy) of \(voters) members serve"
+        "\(healthy) of \(voters) members are healthy"
         + (mayServe
-            ? "; nothing is done but to start what has ended, since \(seen.refusal ?? "")" : "")
+            ? "; the operator only restarts exited members, because \(seen.refusal ?? "")" : "")
     let stopped = [.stopped, .hibernated, .deleting].contains(plan.phase)
 
     status.set(
@@ -233,7 +238,8 @@ private func judge(
         } else if let why = seen.outOfReach {
             (
                 .unknown, "OutOfReach",
-                "nobody can tell whether a file declares this cluster (\(why)); its members run on"
+                "cannot check whether a spec file declares this cluster (\(why)); its members keep "
+                    + "running"
             )
         } else {
             (.false, "Declared", "")
@@ -273,13 +279,14 @@ extension Observation {
 
 /// What a vanished spec means for this cluster.
 private func absence(_ missing: SpecMissing, _ spec: ClusterSpec) -> String {
-    let fact = "no file declares this cluster"
+    let fact = "no spec file declares this cluster"
     guard spec.deletionPolicy == .delete else {
-        return "\(fact); its members run on and its data stays"
+        return "\(fact); its members keep running and its data is kept"
     }
     guard missing.sourceReadable, missing.vanishedTogether <= 1 else {
-        return "\(fact); its members run on, since it is not certain that this is meant"
+        return "\(fact); its members keep running, because the removal may be an accident"
     }
-    return "\(fact), and spec.deletionPolicy is Delete: ten minutes after that is found its "
-        + "members stop and its data goes to the trash, unless a file declares it again"
+    return "\(fact), and spec.deletionPolicy is Delete: 10 minutes after this was detected, its "
+        + "members are stopped and its data is moved to the trash, unless a spec file declares it "
+        + "again"
 }

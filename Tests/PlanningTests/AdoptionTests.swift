@@ -42,8 +42,8 @@ import Testing
         #expect(removed.last == "remove member e0 from the cluster")
         #expect(Set(removed).count == count)
         // Nobody leaves before the data of all was compared, once there is one of ours.
-        let joined = done.firstIndex { $0.hasPrefix("count ") } ?? 0
-        #expect(done[joined...].contains("compare the members' data"))
+        let joined = done.firstIndex { $0.hasSuffix(" as a voter") } ?? 0
+        #expect(done[joined...].contains("compare the members' data hashes"))
         #expect(plan(cluster.seen).phase == .running)
     }
 
@@ -71,6 +71,7 @@ import Testing
         // Who joins may be brought to its end.
         let done = cluster.settle()
         #expect(done.allSatisfy { !$0.hasPrefix("stop") && !$0.hasPrefix("remove") }, "\(done)")
+        #expect(!done.contains { $0.hasSuffix("with the new configuration") }, "\(done)")
         #expect(cluster.record.isAdopting)
         cluster.edit {
             $0.replicas = 3
@@ -112,7 +113,10 @@ import Testing
         cluster.seen.members[last].process = .none
         cluster.seen.members[last].directory = .damaged("a bit has turned")
         let plan = plan(cluster.seen)
-        #expect(plan.blockedBy == "QuorumLost" && plan.reason.contains("somebody else"), "\(plan)")
+        #expect(
+            plan.blockedBy == "QuorumLost" && plan.reason.contains("adopted cluster"),
+            "\(plan)"
+        )
     }
 
     @Test func `so he is where the last of two waits for theirs, which has gone`() {
@@ -123,7 +127,7 @@ import Testing
         seen = seen.hanging(1, for: .seconds(400)).with(1) { $0.probe = Probe(.noLeader) }
         #expect(plan(seen.hanging(0, for: .seconds(100))).blockedBy == nil)
         let found = plan(seen.hanging(0, for: .seconds(400)))
-        #expect(found.blockedBy == "QuorumLost" && found.reason.contains("waits for the vote"))
+        #expect(found.blockedBy == "QuorumLost" && found.reason.contains("needs the vote"))
     }
 
     @Test func `a cluster is taken over only where there is none yet`() {

@@ -34,12 +34,13 @@ import Testing
 
     @Test func `a backup is due when the schedule says so, and when there is none of this life`() {
         #expect(backupDue(Self.cluster()) == nil)
-        #expect(backupDue(Self.cluster(dueIn: 0))?.reason.hasPrefix("it was due at") == true)
+        #expect(backupDue(Self.cluster(dueIn: 0))?.reason.hasPrefix("scheduled for") == true)
         var none = Self.cluster()
         none.backups?.last = nil
-        #expect(backupDue(none)?.reason == "there is none yet")
+        #expect(backupDue(none)?.reason == "the cluster has no backup yet")
         #expect(
-            backupDue(Self.cluster().with { $0.incarnation = 2 })?.reason == "there is none yet"
+            backupDue(Self.cluster().with { $0.incarnation = 2 })?.reason
+                == "the cluster has no backup yet"
         )
     }
 
@@ -50,7 +51,7 @@ import Testing
         seen.backups?.next = nil
         #expect(backupDue(seen) == nil)
         seen.backups?.hasUnsaved = true
-        #expect(backupDue(seen)?.reason == "there is none yet")
+        #expect(backupDue(seen)?.reason == "the cluster has no backup yet")
         seen.backups?.last = Self.last(ago: 0)
         #expect(backupDue(seen) == nil)
     }
@@ -88,9 +89,13 @@ import Testing
         #expect(logIsToBeWritten(seen) && backupDue(seen) == nil)
 
         seen.backups?.last = Self.last(ago: 86_400)
-        #expect(backupDue(seen)?.reason == "the log of changes is a day long")
+        #expect(
+            backupDue(seen)?.reason == "the delta log spans 24 hours since the last full backup"
+        )
         seen.backups?.last = nil
-        #expect(!logIsToBeWritten(seen) && backupDue(seen)?.reason == "there is none yet")
+        #expect(
+            !logIsToBeWritten(seen) && backupDue(seen)?.reason == "the cluster has no backup yet"
+        )
     }
 
     @Test func `each backup that a file asks for is taken once`() {
@@ -172,7 +177,7 @@ import Testing
     @Test func `a clock that ran ahead does not silence the schedule`() {
         var seen = Self.cluster(dueIn: 30 * 86_400)
         seen.backups?.last = Self.last(ago: -29 * 86_400)
-        #expect(backupDue(seen)?.reason == "the last one is of the future")
+        #expect(backupDue(seen)?.reason == "the latest backup is dated in the future")
         seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 60)
         #expect(backupDue(seen) == nil)
     }

@@ -104,7 +104,7 @@ import Testing
         #expect(plan(seen).steps == [.markBootstrapped])
         // From then on it is like any other that has lost its data.
         let later = seen.with { $0.phase = .bootstrapped }
-        #expect(plan(later).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(later).steps.map(\.description) == ["mark orders-1 for removal"])
         // Nobody knows what is there, or whether the others are a quorum.
         #expect(plan(seen.with(1) { $0.directory = .unknown("EIO") }).steps.isEmpty)
         let two = seen.hanging(2, for: .seconds(1))

@@ -29,7 +29,7 @@ import Testing
         seen.comparisons = [comparison(5, [7, 8, 7])]
         #expect(plan(seen).steps == [.compareHashes])
         seen.comparisons = [comparison(5, [7, 8, 7]), comparison(1, [7, 8, 7])]
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
         // Another one the second time: a third is asked for.
         seen.comparisons = [comparison(5, [7, 8, 7]), comparison(1, [8, 7, 7])]
         #expect(plan(seen).steps == [.compareHashes])

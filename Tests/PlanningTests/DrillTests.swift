@@ -68,7 +68,7 @@ import Testing
         #expect(backupDue(seen) == nil)
         drill.hasFoundDamage = true
         seen.backups?.drill = drill
-        #expect(backupDue(seen)?.reason == "what there is could not be restored")
+        #expect(backupDue(seen)?.reason == "the restore drill found a damaged backup")
         seen.backups?.last = BackupTests.last(ago: 0)
         #expect(backupDue(seen) == nil)
     }

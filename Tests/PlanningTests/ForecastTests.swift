@@ -56,11 +56,16 @@ import Testing
         #expect(refused.acts.isEmpty && refused.problems == [problem])
         var young = Rehearsal().record
         young.phase = .started
-        #expect(forecast(young) { $0.replicas = 5 }.reservation?.contains("not served yet") == true)
+        #expect(
+            forecast(young) { $0.replicas = 5 }.reservation?.contains("not bootstrapped yet")
+                == true
+        )
         var down = Rehearsal().record
         down.want(.down)
         let later = forecast(down) { $0.replicas = 5 }
-        #expect(later.reservation?.contains("after `up`") == true && !later.acts.isEmpty)
+        #expect(
+            later.reservation?.contains("after `etcd-operator up`") == true && !later.acts.isEmpty
+        )
     }
 
     @Test func `a file with a mistake and a cluster that is down are not as declared`() {
@@ -70,9 +75,9 @@ import Testing
                 "\($0.what): \($0.wanted), \($0.found)"
             }
         }
-        #expect(found("a.yaml:3: no") == ["file: a.yaml:3: no, generation 0, accepted last"])
+        #expect(found("a.yaml:3: no") == ["file: a.yaml:3: no, generation 0 (last accepted)"])
         record.want(.down)
-        #expect(found(nil) == ["state: up, down, as was ordered"])
+        #expect(found(nil) == ["state: up, down (as requested)"])
     }
 
     @Test func `every flag that is not as declared is shown with the member that has it`() {
@@ -88,9 +93,9 @@ import Testing
         let flag = "--snapshot-count: 77, not 10000"
         #expect(
             found == [
-                "orders spec.replicas: 3, not 5, accepted last",
-                "orders spec.storage.quota: 1Gi, not 8Gi, accepted last",
-                "orders spec.settings.snapshotCount: 10000, not 77, accepted last",
+                "orders spec.replicas: 3, not 5 (last accepted)",
+                "orders spec.storage.quota: 1Gi, not 8Gi (last accepted)",
+                "orders spec.settings.snapshotCount: 10000, not 77 (last accepted)",
                 "orders spec.replicas: 5, not 3 voters",
                 "orders-0 \(flag)", "orders-1 \(flag)", "orders-2 \(flag)",
             ]

@@ -67,7 +67,9 @@ import Testing
         #expect(plan(seen).steps == [.defragment(member: "orders-2")])
         seen.spaceWork.defragmented = ["orders-0", "orders-2"]
         let told = plan(seen).notes.last { $0.reason == "DiskPressure" }?.message
-        #expect(plan(seen).steps.isEmpty && told?.contains("no room in /orders-1") == true)
+        #expect(
+            plan(seen).steps.isEmpty && told?.contains("not enough free space in /orders-1") == true
+        )
     }
 
     @Test func `the quota that counts is the one with which the members run`() {
@@ -76,7 +78,7 @@ import Testing
         seen.spaceWork.defragmented = ["orders-0", "orders-1", "orders-2"]
         seen.spec.storage.quota = Quantity(bytes: 9000)
         let told = plan(seen).notes.last { $0.reason == "NoSpace" }?.message
-        #expect(told?.contains("delete keys until it holds less than 90% of 1k") == true)
+        #expect(told?.contains("delete keys until the database is below 90% of 1k") == true)
     }
 
     @Test func `rule 18: a full store is not defragmented when that would take the quorum`() {

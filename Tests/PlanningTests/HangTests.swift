@@ -46,7 +46,7 @@ import Testing
         let again = Orders.healthy().hanging(1, for: .seconds(299), restarted: true)
         #expect(plan(again).steps.isEmpty)
         let given = Orders.healthy().hanging(1, for: .seconds(300), restarted: true)
-        #expect(plan(given).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(given).steps.map(\.description) == ["mark orders-1 for removal"])
     }
 
     @Test func `rule 16: who had no quorum to serve with gets its time from the return of one on`()
@@ -166,7 +166,7 @@ import Testing
         #expect(plan(back).steps.isEmpty)
         // Nor is one given up then.
         let given = Orders.voters(5).hanging(3, for: .seconds(300), restarted: true)
-        #expect(plan(given).steps.map(\.description) == ["give up orders-3"])
+        #expect(plan(given).steps.map(\.description) == ["mark orders-3 for removal"])
         let held = plan(given.hanging(4, for: .seconds(5), restarted: true))
         #expect(held.steps.isEmpty && held.notes.map(\.reason).contains("ReplacementHeld"))
         // Nor while another was asked to end and takes no notice.
@@ -202,7 +202,7 @@ import Testing
             member.process = .none
             member.probe = Probe(.exited)
         }
-        #expect(plan(seen).waitingFor == "orders-2's next start")
+        #expect(plan(seen).waitingFor == "orders-2's restart backoff to expire")
     }
 
     @Test func `rule 16: nothing is done on the word of probes that are suspect`() {

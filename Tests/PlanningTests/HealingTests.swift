@@ -11,7 +11,7 @@ import Testing
         one.members[1].withoutFilesSince = one.now.monotonic
         #expect(plan(one).steps.isEmpty, "they may have been moved for a moment")
         one.members[1].withoutFilesSince = one.now.monotonic - .seconds(60)
-        #expect(plan(one).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(one).steps.map(\.description) == ["mark orders-1 for removal"])
         // What the two have nobody else may have.
         #expect(plan(one.with(2) { $0.directory = .unknown("its disk is away") }).steps.isEmpty)
         let two = one.with(2) { $0.directory = .gone }.with { $0.members[2].hasLog = true }
@@ -24,7 +24,7 @@ import Testing
             $0.members[1].hasLog = true
         }
         seen.members[1].withoutFilesSince = seen.now.monotonic - .seconds(60)
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
         let starting = plan(seen.with(1) { $0.probe = Probe(.unreachable) })
         #expect(starting.steps.isEmpty && !starting.notes.contains { $0.reason == "DataVanished" })
     }
@@ -77,7 +77,7 @@ import Testing
             member.probe = Orders.serving(seen.known, seen.known.members[2])
             member.servingSince = .seconds(980)
         }
-        #expect(plan(seen).waitingFor == "orders-3 to have served for 30s")
+        #expect(plan(seen).waitingFor == "orders-3 to stay healthy for 30s")
         seen = seen.with(2) { $0.servingSince = .seconds(970) }
         #expect(plan(seen).steps == [.promote(member: "orders-3")])
         seen.memberList?.entries[2].isLearner = false
@@ -89,8 +89,8 @@ import Testing
 
     private func cause(_ seen: Observation, _ index: Int) -> Departure {
         let message =
-            "orders-\(index): its data is gone; an empty member under its name could undo what it "
-            + "promised, so it stays stopped"
+            "orders-\(index) has lost its data, and restarting it empty could lose acknowledged "
+            + "writes"
         return Departure(.dataLost, message, at: t)
     }
 
@@ -151,7 +151,7 @@ import Testing
         }
         seen.space = DiskSpace(free: 0)
         seen.memberList?.entries.remove(at: 2)
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-2"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-2 for removal"])
     }
 
     /// The other may have been stopped before it knew that this was decided.
@@ -177,7 +177,7 @@ import Testing
             seen.with { $0.update(name) { $0.departure = Departure(cause, "", at: t) } }
         }
         let one = giveUp("orders-1", .dataDiffers, in: Orders.healthy()).lost(2)
-        #expect(plan(one).steps.map(\.description) == ["give up orders-2"])
+        #expect(plan(one).steps.map(\.description) == ["mark orders-2 for removal"])
         let both = giveUp("orders-2", .dataLost, in: one)
         #expect(plan(both).steps == [.remove(id: both.known.members[2].id ?? "")])
     }
@@ -259,7 +259,7 @@ import Testing
             return plan(seen)
         }
         #expect(stalled(599).steps.isEmpty && stalled(599).waitingFor == "orders-3 to catch up")
-        #expect(stalled(600).steps.map(\.description) == ["give up orders-3"])
+        #expect(stalled(600).steps.map(\.description) == ["mark orders-3 for removal"])
     }
 
     @Test func `rule 17: where nobody writes a learner that has everything makes no progress`() {
@@ -269,9 +269,9 @@ import Testing
             member.probe.appliedIndex = 7
         }.with(1) { $0.probe.appliedIndex = 7 }
         seen.spec.replicas = 4
-        #expect(plan(seen).waitingFor == "orders-3 to have served for 30s")
+        #expect(plan(seen).waitingFor == "orders-3 to stay healthy for 30s")
         seen = seen.with(1) { $0.probe.appliedIndex = 8 }
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-3"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-3 for removal"])
     }
 
     @Test func `rule 13: nobody is led out while another is on its way back`() {
@@ -280,7 +280,7 @@ import Testing
                 $0.departure = Departure(.dataDiffers, "it differs", at: Orders.now.wall)
             }
         }
-        #expect(plan(seen).steps.map(\.description) == ["make orders-1 the leader"])
+        #expect(plan(seen).steps.map(\.description) == ["transfer leadership to orders-1"])
         let stopping = seen.with(4) { member in
             member.probe = Probe(.unreachable)
             member.isStopping = true
@@ -338,23 +338,23 @@ import Testing
     @Test func `rule 17: a dead voter is removed before a learner is promoted`() {
         var seen = Orders.voters(3, learner: true).lost(1)
         seen.spec.replicas = 4
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
     }
 
     @Test func `rule 18: the dead leave first, then the highest, the leader last`() {
         var seen = Orders.voters(5)
         seen.spec.replicas = 3
         seen.comparisons = [hashes(of: seen)]
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-4"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-4 for removal"])
         let dead = seen.hanging(2, for: .seconds(3))
-        #expect(plan(dead).steps.map(\.description) == ["give up orders-2"])
+        #expect(plan(dead).steps.map(\.description) == ["mark orders-2 for removal"])
         var two = Orders.voters(2)
         two.spec.replicas = 1
-        #expect(plan(two).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(two).steps.map(\.description) == ["mark orders-1 for removal"])
         let last = two.members.indices.reduce(two) { seen, index in
             seen.with(index) { $0.probe.leaderID = two.known.members[1].id }
         }
-        #expect(plan(last).steps.map(\.description) == ["give up orders-0"])
+        #expect(plan(last).steps.map(\.description) == ["mark orders-0 for removal"])
     }
 
     /// Everybody's answer, where these hold something else.
@@ -388,11 +388,11 @@ import Testing
         var held = seen
         held.fleet.replacing = FleetObservation.mostReplacing
         let first = plan(held).steps.map(\.description)
-        #expect(first == ["give up orders-0"] || first == ["give up orders-1"])
+        #expect(first == ["mark orders-0 for removal"] || first == ["mark orders-1 for removal"])
         // Whoever wants no comparisons gets none.
         seen.comparisons = []
         seen.spec.maintenance.hashCheck = .zero
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-4"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-4 for removal"])
     }
 
     /// `simulate --world operators --seed 7370`
@@ -400,7 +400,7 @@ import Testing
         var seen = Orders.voters(5).hanging(4, for: .seconds(1))
             .ended(1, .stopped).with(1) { $0.directory = .unknown("the disk is not mounted") }
         seen.spec.replicas = 4
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
     }
 
     @Test func `rule 13: a missed probe is no reason to leave before another is back`() {
@@ -416,7 +416,7 @@ import Testing
         // Four voters of which three serve: without one of those, two of three.
         var seen = Orders.voters(5).hanging(0, for: .seconds(3)).hanging(1, for: .seconds(3))
         seen.spec.replicas = 3
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
         seen = seen.hanging(2, for: .seconds(3))
         #expect(plan(seen).steps.isEmpty)
     }
@@ -461,7 +461,7 @@ import Testing
         let lost = seen.lost(1)
         #expect(plan(lost).steps == [.recall(member: "orders-2")])
         let recalled = lost.with { $0.update("orders-2") { $0.departure = nil } }
-        #expect(plan(recalled).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(recalled).steps.map(\.description) == ["mark orders-1 for removal"])
         // One that is only away for a moment is waited for.
         #expect(plan(seen.hanging(1, for: .seconds(1))).steps.isEmpty)
         let hanging = seen.hanging(1, for: .seconds(99), restarted: true)
@@ -481,7 +481,7 @@ import Testing
                 }
             }
         }
-        #expect(plan(seen(given: 2)).steps.map(\.description) == ["give up orders-3"])
+        #expect(plan(seen(given: 2)).steps.map(\.description) == ["mark orders-3 for removal"])
         #expect(plan(seen(given: 3)).steps.isEmpty)
         let held = plan(seen(given: 3)).notes.last { $0.reason == "ReplacementHeld" }
         #expect(held?.member == "orders-3")

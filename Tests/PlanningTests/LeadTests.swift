@@ -137,7 +137,7 @@ import Testing
         let ended = Orders.healthy().ended(1, cause)
         let held = plan(short(ended, free: 31))
         #expect(held.steps.isEmpty && held.blockedBy == "NoSpace")
-        #expect(held.notes.last?.message.contains("when 32Mi are free") == true)
+        #expect(held.notes.last?.message.contains("when 32Mi of disk space is free") == true)
         #expect(plan(short(ended, free: 32)).steps == [.start(member: "orders-1", as: .existing)])
         // The others go on; and it is not replaced for that.
         var old = ended.with(1) { $0.unservedSince = .zero }
@@ -200,7 +200,7 @@ import Testing
         }
         let notes = plan(seen(home: 1000, apart: 255)).notes
         #expect(notes.map(\.reason) == ["DiskPressure"] && notes[0].member == "orders-1")
-        #expect(notes[0].message.contains("are free in /b, for orders-1"))
+        #expect(notes[0].message.contains("is free in /b (used by orders-1)"))
         // It has ended for want of room there, and not here.
         let ended = seen(home: 1000, apart: 31).ended(1, .noSpace("x"))
         #expect(plan(ended).blockedBy == "NoSpace")
@@ -227,7 +227,7 @@ import Testing
         // What a recovery has put aside, or somebody else, is not.
         #expect(message.contains("`rm -r /s/trash/1-orders-3/data` frees 3Mi"))
         func stays(_ seen: Observation) -> Bool {
-            advice(seen).contains("holds 4Mi, which should stay") && !advice(seen).contains("rm")
+            advice(seen).contains("holds 4Mi; keep it") && !advice(seen).contains("rm")
         }
         #expect(stays(withTrash(.dataDiffers)))
         #expect(stays(withTrash(.dataDamaged)))

@@ -22,23 +22,20 @@ import Testing
             var generator = Seed(number).generator()
             for _ in 0..<1000 {
                 for step in plan(observation(&generator)).steps {
-                    kinds.insert(Mirror(reflecting: step).children.first?.label ?? "\(step)")
+                    kinds.insert(step.kind)
                 }
             }
         }
         let all = [
-            "allocate", "adoptRecord", "start the members for the first time", "start",
-            "accept", "beginRollout", "correctLaunch", "relaunch", "rollBack",
-            "end the roll-out: every member has it", "withdrawLaunch", "publish the endpoints",
-            "stop", "latch",
-            "move the cluster's files to the trash", "retire", "recall", "restart", "moveLeader",
-            "remove", "trash", "putAside", "putBack", "choose name and ports for another member",
-            "addLearner", "adoptLearner", "promote", "admit", "compare the members' data",
-            "drop the store's history", "defragment", "disarm",
-            "build the cluster anew from its survivor", "leave the cluster as it is",
-            "find the survivor that knows most", "save all that the survivor holds",
-            "make the first member of the new cluster",
-            "put the old members' directories aside",
+            "AllocateCluster", "RebuildRecord", "BeginBootstrap", "StartMember", "MarkUpdated",
+            "BeginRollout", "ReconfigureMember", "UpdateMember", "RollBackMember",
+            "CompleteRollout", "ResetFailedStart", "CompleteBootstrap", "StopMembers",
+            "SetDesiredState", "TrashCluster", "MarkForRemoval", "CancelRemoval", "RestartMember",
+            "MoveLeader", "RemoveMember", "TrashMember", "MoveDirectoryAside", "MoveDirectoryBack",
+            "AllocateMember", "AddLearner", "RecordLearner", "PromoteLearner", "RecordVoter",
+            "CompareHashes", "Compact", "Defragment", "DisarmAlarms", "BeginRecovery",
+            "CancelRecovery", "SelectSurvivor", "SnapshotSurvivor", "CreateSeedMember",
+            "RetireOldMembers",
         ]
         #expect(Set(all).subtracting(kinds).sorted() == [])
         #expect(kinds.subtracting(all).sorted() == [])

@@ -16,7 +16,7 @@ import Testing
     @Test func `rule 5: lost data of a majority is told, an unreadable place is not lost data`() {
         var seen = Orders.healthy().lost(1).lost(2, .damaged("crc mismatch"))
         seen.quorumLostSince = seen.now.monotonic - .seconds(119)
-        #expect(plan(seen).waitingFor == "the lost data to come back, for another 1 s")
+        #expect(plan(seen).waitingFor == "the lost data to reappear (1s until recovery begins)")
         seen.quorumLostSince = seen.now.monotonic - .seconds(120)
         #expect(plan(seen).steps == [.beginRecovery])
         #expect(plan(seen.with(2) { $0.directory = .unknown("EIO") }).steps.isEmpty)
@@ -193,7 +193,9 @@ import Testing
         )
         seen.quorumLostSince = seen.now.monotonic - .seconds(20)
         #expect(plan(seen).blockedBy == nil && restoreToPrepare(seen) == nil)
-        #expect(plan(seen).waitingFor?.contains("to come back, for another 100 s") == true)
+        #expect(
+            plan(seen).waitingFor?.contains("to reappear (100s until the latest backup") == true
+        )
         #expect(plan(seen).notes.contains { $0.reason == "EverythingLost" })
         seen.quorumLostSince = .zero
         #expect(restoreToPrepare(seen)?.id == "data-loss-1")
@@ -280,7 +282,7 @@ import Testing
         }
         #expect(plan(leaving).steps == [.beginRecovery])
         for unsure in [saying(isLearner: true), saying(isLearner: false, appliedIndex: 0)] {
-            #expect(plan(unsure).reason.contains("which was joining, has a copy"))
+            #expect(plan(unsure).reason.contains("has a copy that may be incomplete"))
         }
     }
 
@@ -290,7 +292,7 @@ import Testing
             .lost(0).with(1) { $0.probe = Probe(.noLeader) }
         seen.quorumLostSince = .zero
         #expect(plan(seen).blockedBy == "QuorumLost")
-        #expect(plan(seen).reason.contains("orders-1, which was joining, has a copy"))
+        #expect(plan(seen).reason.contains("Learner orders-1 has a copy"))
         let id = seen.known.clusterID
         seen = seen.with {
             $0.accepted.metadata.annotations["etcd-operator.dev/recover-cluster"] = id
@@ -355,7 +357,7 @@ import Testing
             return plan(seen(logUntil: 9) { $0.prepared = prepared })
         }
         let steps = fetched { $0.revision = 9 }.steps
-        #expect(steps.count == 1 && "\(steps)".contains("put the cluster back"))
+        #expect(steps.count == 1 && steps.first?.kind == "BeginRestore")
         #expect(fetched { $0.revision = 7 }.steps == [.buildSeed])
         func failed(_ times: Int) -> Plan {
             fetched {

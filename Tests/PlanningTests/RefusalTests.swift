@@ -18,14 +18,14 @@ import Testing
 
     @Test func `a member that answers as another is left alone`() {
         let seen = Orders.healthy().with(1) { $0.probe.memberID = "f9" }
-        #expect(refusal("ForeignMember", seen)?.contains("answers as member f9") == true)
+        #expect(refusal("ForeignMember", seen)?.contains("reports member ID f9") == true)
     }
 
     @Test func `nobody leaves while no quorum serves`() {
         var seen = Orders.healthy().hanging(0, for: .seconds(5)).hanging(1, for: .seconds(5))
             .with { $0.update("orders-2") { $0.departure = leaving(.scaledDown) } }
         seen.spec.replicas = 2
-        #expect(refusal("DepartureHeld", seen)?.hasSuffix("and none serves") == true)
+        #expect(refusal("DepartureHeld", seen)?.hasSuffix("the cluster has no quorum") == true)
     }
 
     @Test func `nobody is given up while another leaves`() {
@@ -33,16 +33,18 @@ import Testing
         var seen = Orders.voters(5).lost(1).ended(4).with(4) { $0.process = .foreign("process 99") }
             .with { $0.update("orders-4") { $0.departure = leaving(.dataLost) } }
         seen.memberList?.entries.removeLast()
-        #expect(refusal("ReplacementHeld", seen)?.hasSuffix("; orders-4 leaves first") == true)
+        #expect(
+            refusal("ReplacementHeld", seen)?.hasSuffix("; orders-4 must be removed first") == true
+        )
     }
 
     @Test func `rule 16: nobody is given up while two other clusters are being repaired`() {
         var seen = Orders.healthy().lost(1)
         seen.fleet.replacing = 1
-        #expect(plan(seen).steps.map(\.description) == ["give up orders-1"])
+        #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
         seen.fleet.replacing = 2
         let message = refusal("ReplacementHeld", seen)
-        #expect(message?.hasSuffix("; 2 other clusters are being repaired") == true)
+        #expect(message?.hasSuffix(": 2 other clusters are replacing members") == true)
     }
 
     @Test func `rule 18: a cluster does not shrink by the one that its quorum needs`() {
@@ -60,7 +62,7 @@ import Testing
             )
         }
         seen.spec.replicas = 4
-        #expect(refusal("ScaleHeld", seen)?.contains("3 of 5 voters serve") == true)
+        #expect(refusal("ScaleHeld", seen)?.contains("3 of 5 voters are healthy") == true)
     }
 
     @Test func `one of ours that is listed with the address of one that joins is not removed`() {
@@ -69,6 +71,6 @@ import Testing
         let address = seen.known.members[3].peerURL
         seen.memberList?.entries.removeLast()
         seen.memberList?.entries[1].peerURLs = [address]
-        #expect(refusal("AddressTaken", seen)?.hasPrefix("orders-1 is listed") == true)
+        #expect(refusal("AddressTaken", seen)?.contains(": orders-1 is listed") == true)
     }
 }

@@ -6,7 +6,7 @@ import Testing
     @Test func `a killed member with its data is started at once`() {
         let plan = plan(Orders.healthy().ended(1))
         #expect(plan.steps == [.start(member: "orders-1", as: .existing)])
-        #expect(plan.reason == "orders-1 was ended by signal 9")
+        #expect(plan.reason == "orders-1 was killed by signal 9")
     }
 
     @Test func `the reason of a start is the member's own, without the words of its log`() {
@@ -17,7 +17,7 @@ import Testing
         let plan = plan(seen)
         #expect(
             plan.steps.map(plan.reason) == [
-                "orders-1 could not listen", "orders-2 ran out of disk space",
+                "orders-1 could not listen on its address", "orders-2 ran out of disk space",
             ]
         )
     }
@@ -47,7 +47,7 @@ import Testing
     ) {
         let seen = Orders.healthy().lost(1, directory)
         let plan = plan(seen)
-        #expect(plan.steps.map(\.description) == ["give up orders-1"])
+        #expect(plan.steps.map(\.description) == ["mark orders-1 for removal"])
         let status = status(of: seen, plan: plan, failure: nil, previous: nil)
         #expect(status.condition(.degraded)?.status == .true)
         #expect(["DataLost", "DataDamaged"].contains(status.condition(.degraded)?.reason))
@@ -112,7 +112,7 @@ import Testing
         let plan = plan(seen)
         #expect(plan.steps.isEmpty)
         #expect(plan.recheckAfter == .milliseconds(800))
-        #expect(plan.waitingFor == "orders-1's next start")
+        #expect(plan.waitingFor == "orders-1's restart backoff to expire")
     }
 
     @Test(arguments: [

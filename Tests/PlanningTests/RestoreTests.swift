@@ -234,7 +234,7 @@ import Testing
 
     @Test func `rule 11: a new cluster begins with nothing once its store knows of no past`() {
         let seen = Self.new()
-        #expect(plan(seen).waitingFor == "what the cluster begins with")
+        #expect(plan(seen).waitingFor == "the cluster's initial data")
         guard let question = restoreToPrepare(seen) else {
             Issue.record("the store is not asked")
             return

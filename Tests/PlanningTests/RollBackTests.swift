@@ -25,8 +25,8 @@ import Testing
             }
             return plan(seen).steps.map(\.description)
         }
-        #expect(next(afterExitsWith: 1) == ["launch orders-2 as it was before"])
-        #expect(next(afterExitsWith: -1) != ["launch orders-2 as it was before"])
+        #expect(next(afterExitsWith: 1) == ["roll back orders-2 to its previous configuration"])
+        #expect(next(afterExitsWith: -1) != ["roll back orders-2 to its previous configuration"])
     }
 
     @Test func `rule 15: a member that does not come up goes back, and nobody else is touched`() {
@@ -37,7 +37,7 @@ import Testing
         let before = cluster.record.members.map(\.launch)
         cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
         let done = cluster.settle()
-        #expect(done.filter { $0 == "launch orders-2 as it was before" }.count == 1)
+        #expect(done.filter { $0 == "roll back orders-2 to its previous configuration" }.count == 1)
         #expect(!done.contains { $0.contains("orders-1") || $0.contains("orders-0") })
         #expect(cluster.record.members.map(\.launch) == before)
         #expect(cluster.seen.serving.count == 3)
@@ -51,7 +51,7 @@ import Testing
         back.edit { $0.settings.extraArgs = [] }
         #expect(
             back.settle() == [
-                "roll out generation 2", "end the roll-out: every member has it",
+                "roll out generation 2", "complete the rollout",
             ]
         )
         cluster.edit { $0.settings.extraArgs = [.init(name: "max-txn-ops", value: "9")] }
@@ -67,7 +67,11 @@ import Testing
         let first = cluster.seen.hanging(2, for: .seconds(60))
         #expect(plan(first).steps == [.restart(member: "orders-2")])
         let second = cluster.seen.hanging(2, for: .seconds(60), restarted: true)
-        #expect(plan(second).steps.map(\.description) == ["launch orders-2 as it was before"])
+        #expect(
+            plan(second).steps.map(\.description) == [
+                "roll back orders-2 to its previous configuration"
+            ]
+        )
     }
 
     @Test func `rule 15: whose data differs since it was launched anew has proven nothing`() {
@@ -114,7 +118,7 @@ import Testing
         cluster.edit { $0.settings.extraArgs = [] }
         #expect(
             cluster.settle() == [
-                "roll out generation 2", "end the roll-out: every member has it",
+                "roll out generation 2", "complete the rollout",
             ]
         )
     }
@@ -153,7 +157,7 @@ import Testing
             member.hasServed = false
             member.stalledSince = cluster.seen.now.monotonic - .seconds(9000)
         }
-        #expect(plan(late).steps.map(\.description) == ["halt the roll-out"])
+        #expect(plan(late).steps.map(\.description) == ["halt the rollout"])
     }
 
     /// `simulate --world operators --seed 3212`: its disk was chosen by the spec of before.
@@ -164,7 +168,7 @@ import Testing
         for _ in 0..<100 where cluster.seen.members.last?.exits.streak ?? 0 < 3 { cluster.turn() }
         let seen = cluster.seen.with { $0.rollout?.target.spec.storage.paths = ["/new"] }
         #expect(seen.known.members.allSatisfy(seen.known.isOutdated))
-        #expect(plan(seen).steps.map(\.description) == ["halt the roll-out"])
+        #expect(plan(seen).steps.map(\.description) == ["halt the rollout"])
     }
 
     @Test func `a joiner that failed with what was corrected since halts nothing`() {
@@ -195,7 +199,10 @@ import Testing
             $0.settings.snapshotCount = 77
         }
         let done = cluster.settle()
-        #expect(done.filter { $0 == "launch orders-2 as it was before" }.count <= 1, "\(done)")
+        #expect(
+            done.filter { $0 == "roll back orders-2 to its previous configuration" }.count <= 1,
+            "\(done)"
+        )
         #expect(cluster.flags("snapshot-count").allSatisfy { $0 == "--snapshot-count=77" })
         #expect(cluster.record.rollout == nil && cluster.mostAway == 1, "\(done)")
     }

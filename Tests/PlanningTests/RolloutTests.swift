@@ -11,14 +11,14 @@ import Testing
         #expect(
             done == [
                 "roll out generation 1",
-                "stop orders-2, to start it with what is rolled out", "start orders-2",
-                "compare the members' data", "keep orders-2 as it was launched",
-                "stop orders-1, to start it with what is rolled out", "start orders-1",
-                "compare the members' data", "keep orders-1 as it was launched",
-                "make orders-1 the leader",
-                "stop orders-0, to start it with what is rolled out", "start orders-0",
-                "compare the members' data", "keep orders-0 as it was launched",
-                "end the roll-out: every member has it",
+                "restart orders-2 with the new configuration", "start orders-2",
+                "compare the members' data hashes", "mark orders-2 as updated",
+                "restart orders-1 with the new configuration", "start orders-1",
+                "compare the members' data hashes", "mark orders-1 as updated",
+                "transfer leadership to orders-1",
+                "restart orders-0 with the new configuration", "start orders-0",
+                "compare the members' data hashes", "mark orders-0 as updated",
+                "complete the rollout",
             ]
         )
         #expect(cluster.flags("snapshot-count").allSatisfy { $0 == "--snapshot-count=77" })
@@ -84,7 +84,10 @@ import Testing
             spec.settings.snapshotCount = 77
         }
         let done = cluster.settle()
-        #expect(done.first { $0.hasPrefix("give up") } == "give up orders-2", "\(done)")
+        #expect(
+            done.first { $0.hasSuffix(" for removal") } == "mark orders-2 for removal",
+            "\(done)"
+        )
         #expect(done.count { $0.hasPrefix("compare") } < 9, "\(done)")
         #expect(cluster.record.members.count == 2 && cluster.record.rollout == nil, "\(done)")
     }
@@ -96,7 +99,7 @@ import Testing
         #expect(cluster.record.members.map(\.ordinal) == [3, 4, 5], "\(done)")
         #expect(cluster.record.members.allSatisfy { $0.launch?.program == "new" })
         #expect(cluster.mostAway == 0)
-        #expect(!done.contains { $0.hasPrefix("stop") && $0.contains("rolled out") })
+        #expect(!done.contains { $0.hasSuffix("with the new configuration") })
     }
 
     @Test func `rule 22: timings that do not go together are reached in two stages`() {
@@ -148,7 +151,9 @@ import Testing
             return plan.notes.first { $0.reason == "RolloutHeld" }?.message
         }
         #expect(plan(begun).steps == [.relaunch(member: "orders-2")])
-        #expect(held(begun.hanging(1, for: .seconds(1)))?.contains("all voters serve") == true)
+        #expect(
+            held(begun.hanging(1, for: .seconds(1)))?.contains("all voters to be healthy") == true
+        )
         var suspicious = begun
         suspicious.fleet.suspicion = "too many"
         #expect(held(suspicious)?.contains("too many") == true)
@@ -164,14 +169,14 @@ import Testing
         var alarmed = begun
         alarmed.alarms = [Alarm(.corrupt, memberID: "1")]
         alarmed.comparisons = [comparison(6, [7, 7, 0]), comparison(1, [7, 7, 0])]
-        #expect(held(alarmed)?.contains("while CORRUPT stands") == true)
+        #expect(held(alarmed)?.contains("the CORRUPT alarm") == true)
         var joining = begun
         joining.memberList?.entries.append(
             .init(id: "f9", name: "", isLearner: true, peerURLs: ["http://127.0.0.1:5001"])
         )
-        #expect(held(joining)?.contains("nobody joins or leaves") == true)
+        #expect(held(joining)?.contains("a membership change") == true)
         let misplaced = begun.ended(1).with(1) { $0.directory = .foreign("it is another's") }
-        #expect(held(misplaced)?.contains("until orders-1 is well") == true)
+        #expect(held(misplaced)?.contains("the problem with orders-1") == true)
     }
 
     @Test func `a larger quota comes before history is dropped for want of room`() {
@@ -361,6 +366,6 @@ import Testing
         cluster.seen.members[0].probe = Probe(.exited)
         cluster.seen.members[0].process = .none
         cluster.seen.members[0].servingSince = nil
-        #expect(cluster.settle().contains("keep orders-4 as it was launched"))
+        #expect(cluster.settle().contains("mark orders-4 as updated"))
     }
 }

@@ -8,7 +8,7 @@ import Testing
         #expect(plan(seen).steps == [.restart(member: "orders-2")])
         seen.underWay = .defragment(member: "orders-1")
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).waitingFor == "the end of: defragment orders-1")
+        #expect(plan(seen).waitingFor == "completion of: defragment orders-1")
         #expect(plan(seen.ended(0)).steps == [.start(member: "orders-0", as: .existing)])
         var lost = seen.lost(0).lost(2)
         lost.quorumLostSince = .zero
@@ -218,7 +218,7 @@ import Testing
         var seen = Orders.healthy().ended(2)
         seen.memberList?.entries.removeLast()
         let plan = plan(seen)
-        #expect(plan.steps.map(\.description) == ["give up orders-2"])
+        #expect(plan.steps.map(\.description) == ["mark orders-2 for removal"])
         #expect(plan.notes.map(\.reason) == ["MemberRemoved"])
     }
 

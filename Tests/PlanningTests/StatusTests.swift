@@ -81,10 +81,10 @@ import Testing
         seen.spec.deletionPolicy = .delete
         seen.missing = SpecMissing(lasting: .zero, sourceReadable: true, vanishedTogether: 1)
         let due = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
-        #expect(due.condition(.specMissing)?.message.contains("ten minutes") == true)
+        #expect(due.condition(.specMissing)?.message.contains("10 minutes") == true)
         seen.missing?.sourceReadable = false
         let held = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
-        #expect(held.condition(.specMissing)?.message.contains("members run on") == true)
+        #expect(held.condition(.specMissing)?.message.contains("members keep running") == true)
     }
 
     @Test func `a spec of which nobody can tell is told as that`() {

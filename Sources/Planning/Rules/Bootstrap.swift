@@ -19,22 +19,23 @@ private func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
     if let rebuilt = seen.rebuilt {
         return .act(
             [.adoptRecord(rebuilt)],
-            because: "cluster.json is lost and the members' directories agree on what it said",
+            because: "cluster.json is missing, and the member directories agree on its contents",
             .recovering
         )
     }
     guard seen.leftovers.isEmpty else {
         let message =
-            "there is no record of a cluster and yet \(seen.leftovers.joined(separator: ", ")): "
-            + "an empty cluster in its place could lose data; put cluster.json back (is a disk "
-            + "not mounted?), or move those files away if the data is not wanted"
+            "cannot bootstrap: the cluster record is missing, but "
+            + "\(seen.leftovers.joined(separator: ", ")); an empty cluster could lose data. "
+            + "Restore cluster.json (check that the volume is mounted), or move those files away "
+            + "if the data is not needed"
         findings.note(.degraded, "BootstrapRefused", message)
         return .refuse("BootstrapRefused", because: message)
     }
     guard seen.missing == nil else {
         return .refuse(
             "NotDeclared",
-            because: "no spec declares the cluster, and it was never created",
+            because: "no spec file declares the cluster, and it was never created",
             .pending
         )
     }
@@ -56,7 +57,7 @@ private func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
 /// A cluster that somebody else has started becomes ours as it is; `scale` changes its members for
 /// others then.
 private func adopt(_ endpoint: String) -> Plan {
-    .act([.adopt(from: endpoint)], because: "spec.adopt names it", .bootstrapping)
+    .act([.adopt(from: endpoint)], because: "spec.adopt is set", .bootstrapping)
 }
 
 private func begin(
@@ -72,7 +73,7 @@ private func begin(
         // Nothing holds on to what was planned.
         return .act(
             [.allocate(members: seen.spec.replicas)],
-            because: "the spec changed before anything was started",
+            because: "the spec changed before any member was started",
             .bootstrapping
         )
     }
@@ -80,14 +81,14 @@ private func begin(
         findings.block(
             member.name,
             "BootstrapRefused",
-            "\(member.name): nothing was ever started here, and yet there is data"
+            "cannot bootstrap: \(member.name) was never started, but its directory is not empty"
         )
     }
     for member in seen.members where member.isRunning {
         findings.block(
             member.name,
             "BootstrapRefused",
-            "\(member.name): nothing was ever started here, and yet a process runs"
+            "cannot bootstrap: \(member.name) was never started, but a process is running for it"
         )
     }
     if let refusal = findings.refusal() { return refusal }
@@ -95,10 +96,10 @@ private func begin(
         let failure = seen.prepared.flatMap { $0.answers(wanted) ? $0.failure : nil }
         return beginRestore(wanted, record, seen, &findings)
             ?? .wait(
-                for: "what the cluster begins with",
+                for: "the cluster's initial data",
                 because: failure
                     ?? (wanted.id == formerLife
-                        ? "it may have had a life before, of which there are backups"
+                        ? "the backup store may hold backups of an earlier cluster with this name"
                         : "spec.restore names a backup"),
                 .bootstrapping
             )
@@ -123,7 +124,8 @@ private func finish(
         return .act(
             [.markBootstrapped],
             because:
-                "\(serving) of \(record.members.count) members serve and every log is in place",
+                "\(serving) of \(record.members.count) members are healthy, and every member has a "
+                + "WAL",
             .bootstrapping
         )
     }
@@ -143,7 +145,7 @@ private func finish(
     if let refusal = findings.refusal() { return refusal }
     return .wait(
         for: "the members to form a cluster",
-        because: "\(serving) of \(record.members.count) members serve",
+        because: "\(serving) of \(record.members.count) members are healthy",
         .bootstrapping,
         recheckAfter: .milliseconds(200)
     )
@@ -159,14 +161,14 @@ private func reasonToSeedNobody(_ record: ClusterRecord, _ seen: Observation) ->
     }
     guard isAccountedFor else { return nil }
     if Electorate(seen)?.hasQuorum == true {
-        return "\(seen.serving.count) of \(record.members.count) members serve, and the others can "
-            + "only be replaced"
+        return "\(seen.serving.count) of \(record.members.count) members are healthy; members that "
+            + "lost their data will be replaced"
     }
     // The others can never be a quorum. The record may only have forgotten that they served, and if
     // they have not, what one of them has is as good as nothing: `quorumLost` may go on from that.
     guard isLost(record, seen), seen.members.contains(where: { $0.directory == .intact }) else {
         return nil
     }
-    return "the first logs of a majority are lost, so it goes on as if it had served: nobody could "
-        + "tell"
+    return "a majority of the members lost their WAL during bootstrap; the cluster may have "
+        + "accepted writes, so it is treated as bootstrapped"
 }

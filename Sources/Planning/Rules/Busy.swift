@@ -3,5 +3,5 @@
 /// something away (safety rule 13).
 func busy(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     guard let step = seen.underWay else { return nil }
-    return .wait(for: step.end, because: "it was begun", .running)
+    return .wait(for: step.end, because: "a long-running step is in progress", .running)
 }

@@ -21,7 +21,8 @@ func corrupt(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     guard let last, seen.now.monotonic - last.at < freshness else {
         return .act(
             [.compareHashes],
-            because: alarms.isEmpty ? "members differed" : "etcd raised the alarm CORRUPT",
+            because: alarms.isEmpty
+                ? "the members' data hashes differed" : "etcd raised a CORRUPT alarm",
             .recovering
         )
     }
@@ -32,27 +33,30 @@ func corrupt(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     if !isConfirmed {
         guard seen.now.monotonic - last.at >= apart else {
             return .wait(
-                for: "a second comparison of the members' data",
-                because: "the first says: \(verdict)",
+                for: "a second hash comparison",
+                because: "first hash comparison: \(verdict)",
                 .recovering,
                 recheckAfter: apart
             )
         }
-        return .act([.compareHashes], because: "the first said: \(verdict)", .recovering)
+        return .act(
+            [.compareHashes],
+            because: "confirming the previous result: \(verdict)",
+            .recovering
+        )
     }
     switch verdict {
     case .agreed:
         guard Electorate(seen)?.hasQuorum == true else { return nil }
         return .act(
             [.disarm(alarms)],
-            because: "the data of all \(voters.count) voters was compared twice and is equal",
+            because: "the data hashes of all \(voters.count) voters matched twice",
             .recovering
         )
     case .minority(let names):
         for name in names {
             let why =
-                "\(name)'s data differs from what the majority holds at revision "
-                + "\(last.revision)"
+                "\(name)'s data differs from the majority's at revision \(last.revision)"
             findings.lose(name, .dataDiffers, why)
         }
         // `replace` does it, with all its precautions.
@@ -62,14 +66,14 @@ func corrupt(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         findings.note(
             .degraded,
             "DataUncompared",
-            "etcd raised the alarm CORRUPT, and too few voters' data could be compared"
+            "etcd raised a CORRUPT alarm, but too few voters' data hashes could be compared"
         )
         return nil
     case .undecided(let names):
         let unheard = names.joined(separator: ", ")
         let why =
-            "the members' data differs, and who is right may be for \(unheard) to say, whose data "
-            + "could not be compared yet"
+            "the members' data differs, and finding a majority needs the data hash of \(unheard), "
+            + "which could not be compared yet"
         findings.note(.degraded, "DataUncompared", why)
         findings.undecided = why
         return nil
@@ -77,8 +81,8 @@ func corrupt(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         let what =
             verdict == .split ? "the members' data differs and no majority agrees" : "\(verdict)"
         let why =
-            "\(what); nothing is touched. Compare them (`etcdctl endpoint hashkv`) and decide "
-            + "which to keep"
+            "\(what); the operator takes no action. Compare the members (`etcdctl endpoint "
+            + "hashkv`) and decide which to keep"
         findings.note(.degraded, "DataDiverged", why)
         return .refuse("DataDiverged", because: why)
     }
@@ -108,13 +112,16 @@ extension HashComparison.Verdict {
 extension HashComparison.Verdict: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .agreed: "all agree"
-        case .minority(let names): "\(names.joined(separator: ", ")) differ from the majority"
-        case .split: "they differ, without a majority"
+        case .agreed: "all hashes match"
+        case .minority(let names):
+            "the data of \(names.joined(separator: ", ")) differs from the majority's"
+        case .split: "the hashes differ and no majority agrees"
         case .stalled(let names):
-            "the last writes are missing from \(names.joined(separator: ", ")), and not from all"
-        case .undecided(let names): "they differ, and \(names.joined(separator: ", ")) may decide"
-        case .unknown: "too few could be compared"
+            "the latest writes are missing from \(names.joined(separator: ", ")), but not from all "
+                + "members"
+        case .undecided(let names):
+            "the hashes differ, and a majority depends on \(names.joined(separator: ", "))"
+        case .unknown: "too few hashes could be compared"
         }
     }
 }

@@ -11,7 +11,7 @@ func depart(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         findings.note(
             .degraded,
             "DepartureHeld",
-            "\(member.name) shall leave (\(departure.why)): that takes a quorum, and none serves"
+            "cannot remove \(member.name) (\(departure.why)): the cluster has no quorum"
         )
         return nil
     }
@@ -22,7 +22,7 @@ func depart(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     if let observed = seen.member(member.name), observed.isRunning, observed.isOwn {
         return .act(
             [.stop(members: [member.name])],
-            because: "\(member.name) is no member any more: \(departure.why)",
+            because: "\(member.name) was removed from the cluster: \(departure.why)",
             .recovering
         )
     }
@@ -32,7 +32,7 @@ func depart(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     if findings.blocked[member.name]?.reason == "ForeignData" { return nil }
     return .act(
         [.trash(member: member.name)],
-        because: "\(member.name) has left: \(departure.why)",
+        because: "\(member.name) was removed from the cluster: \(departure.why)",
         .recovering
     )
 }
@@ -49,7 +49,7 @@ private func remove(
     if !departure.isFinal, record.staying.count < seen.spec.replicas {
         return .act(
             [.recall(member: member.name)],
-            because: "spec.replicas is \(seen.spec.replicas) by now",
+            because: "spec.replicas is now \(seen.spec.replicas)",
             .recovering
         )
     }
@@ -59,12 +59,16 @@ private func remove(
             // has left.
             return .act(
                 [.recall(member: member.name)],
-                because: "\(failing.name) has failed since, and is to leave in its place",
+                because: "\(failing.name) has since failed and will be removed instead",
                 .recovering
             )
         }
-        let what = "\(member.name) shall leave (\(departure.why))"
-        findings.note(.degraded, "DepartureHeld", "\(what): those who stay would be no quorum")
+        let what = "cannot remove \(member.name) (\(departure.why))"
+        findings.note(
+            .degraded,
+            "DepartureHeld",
+            "\(what): the remaining voters would have no quorum"
+        )
         return nil
     }
     // One at a time (safety rule 13): whoever is on its way back comes first.
@@ -73,14 +77,15 @@ private func remove(
         findings.note(
             .underway,
             "DepartureHeld",
-            "\(member.name) shall leave (\(departure.why)), once another is back"
+            "removal of \(member.name) (\(departure.why)) is waiting for another voter to become "
+                + "healthy"
         )
         return nil
     }
     if let handover = handOver(from: entry.id, record, seen) {
         return .act(
             [handover],
-            because: "\(member.name) leads and shall leave: \(departure.why)",
+            because: "the leader \(member.name) is marked for removal: \(departure.why)",
             .recovering
         )
     }

@@ -15,8 +15,8 @@ func dismiss(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         else { continue }
         return .act(
             [.remove(id: id)],
-            because: "it was added \(seen.seconds(since: since)) ago, has never started, and is no "
-                + "member that we know",
+            because: "this unmanaged member was added \(seen.seconds(since: since)) ago and never "
+                + "started",
             .recovering
         )
     }

@@ -10,11 +10,11 @@ func identify(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             findings.block(member.name, "ForeignData", "\(member.name): \(why)")
         }
         if case .misplaced(let owner) = member.directory {
-            let why = "the directory in \(member.name)'s place is \(owner)'s"
+            let why = "the directory at \(member.name)'s path belongs to \(owner)"
             findings.block(member.name, "ForeignData", why)
         }
         if case .unknown(let why) = member.directory, member.isRunning {
-            let message = "\(member.name) runs, and would not be started again: \(why)"
+            let message = "\(member.name) is running but could not be restarted if it exits: \(why)"
             findings.note(.degraded, "DirectoryUnknown", message, member: member.name)
         } else if case .unknown(let why) = member.directory {
             findings.block(member.name, "DirectoryUnknown", "\(member.name): \(why)")
@@ -27,7 +27,7 @@ func identify(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             findings.block(
                 member.name,
                 "ForeignCluster",
-                "\(member.name) answers for cluster \(clusterID), not \(record.clusterID)"
+                "\(member.name) reports cluster ID \(clusterID), expected \(record.clusterID)"
             )
         }
     }
@@ -38,7 +38,7 @@ func identify(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         findings.block(
             member.name,
             "ForeignMember",
-            "\(member.name) answers as member \(answered), not \(id)"
+            "\(member.name) reports member ID \(answered), expected \(id)"
         )
     }
     compareWithMemberList(record, seen, &findings)
@@ -46,7 +46,8 @@ func identify(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     guard foreign.count > record.members.count / 2 else { return nil }
     return .refuse(
         "ForeignCluster",
-        because: "\(foreign.joined(separator: ", ")) answer for another cluster than recorded"
+        because: "the cluster ID reported by \(foreign.joined(separator: ", ")) does not match the "
+            + "cluster record"
     )
 }
 
@@ -64,7 +65,8 @@ private func compareWithMemberList(
         guard let id = member.id, list.entry(id) == nil else { continue }
         findings.remove(
             member.name,
-            "\(member.name) (\(id)) is not in the cluster's member list: somebody removed it"
+            "\(member.name) (\(id)) is not in the cluster's member list: it was removed outside "
+                + "the operator"
         )
     }
 }
@@ -81,11 +83,11 @@ private func noteStrangers(
     else { return }
     for entry in record.unknown(on: list) {
         let who = ([entry.id, entry.name].filter { !$0.isEmpty }).joined(separator: " ")
-        var message = "the cluster lists member \(who), which this operator does not run"
+        var message = "the cluster has unmanaged member \(who)"
         if seen.memberList == nil, !entry.isLearner, entry.name.isEmpty {
             let place = entry.peerURLs.joined(separator: ", ")
             message +=
-                " and which has never started, and without its vote nobody leads: start it at "
+                ", which never started, and no leader can be elected without its vote: start it at "
                 + "\(place), or it counts as lost \(seen.spec.healing.replaceAfter.text) after it "
                 + "was added"
         }

@@ -14,7 +14,7 @@ func lead(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         guard !seen.isSlow(heir) else { return nil }
         return .act(
             [.moveLeader(to: heir)],
-            because: "\(leader.name) leads, and its disk is slow",
+            because: "the leader \(leader.name) has a slow disk",
             .running
         )
     }
@@ -24,7 +24,7 @@ func lead(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     guard losses(leader.name) >= 2, losses(leader.name) > losses(heir) else { return nil }
     return .act(
         [.moveLeader(to: heir)],
-        because: "\(leader.name) leads, and has lost that \(losses(leader.name)) times within five "
+        because: "the leader \(leader.name) lost leadership \(losses(leader.name)) times in 5 "
             + "minutes",
         .running
     )
@@ -36,8 +36,8 @@ func noteLeadership(_ seen: Observation, _ findings: inout Findings) {
         findings.note(
             .degraded,
             "SlowDisk",
-            "\(member.name): \(member.slowSyncs) times within five minutes its log took more than "
-                + "a second to be on disk. It is not replaced for that: look at its disk",
+            "\(member.name): \(member.slowSyncs) WAL fsyncs took more than 1s in the last 5 "
+                + "minutes; check its disk (a slow member is not replaced)",
             member: member.name
         )
     }
@@ -45,8 +45,8 @@ func noteLeadership(_ seen: Observation, _ findings: inout Findings) {
         findings.note(
             .degraded,
             "LeaderUnstable",
-            "leadership has changed at least \(manyLosses) times within five minutes, and no "
-                + "leader had ended: the network, the disks or the machine are too slow for "
+            "the leader changed at least \(manyLosses) times in 5 minutes although no leader "
+                + "exited: the network, disks or host are too slow for "
                 + "spec.settings.electionTimeout (\(seen.spec.settings.electionTimeout.text))"
         )
     }

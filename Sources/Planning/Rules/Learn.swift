@@ -12,7 +12,11 @@ func learn(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     guard let id = member.id else { return add(member, list, record, seen, &findings) }
     guard let entry = list.entry(id) else { return nil }
     guard entry.isLearner else {
-        return .act([.admit(member: member.name)], because: "\(member.name) votes", .recovering)
+        return .act(
+            [.admit(member: member.name)],
+            because: "the cluster lists \(member.name) as a voter",
+            .recovering
+        )
     }
     return promote(member, id, record, seen, &findings)
 }
@@ -29,13 +33,13 @@ private func add(
             findings.note(
                 .degraded,
                 "LearnerInTheWay",
-                "\(member.name) cannot join while another learns that this operator does not run: "
-                    + "promote or remove that (`etcdctl member promote \(other.id)`)"
+                "cannot add \(member.name): the cluster already has unmanaged learner \(other.id); "
+                    + "promote it (`etcdctl member promote \(other.id)`) or remove it"
             )
         }
         return .act(
             [.addLearner(member: member.name)],
-            because: "\(member.name) shall join",
+            because: "\(member.name) is not in the member list yet",
             .recovering
         )
     }
@@ -43,8 +47,8 @@ private func add(
         findings.note(
             .degraded,
             "AddressTaken",
-            "\(owner.name) is listed with the address of \(member.name), which shall join: put its "
-                + "own back (`etcdctl member update`)"
+            "cannot add \(member.name): \(owner.name) is listed with its peer URL; reset the peer "
+                + "URL of \(owner.name) (`etcdctl member update`)"
         )
         return nil
     }
@@ -55,13 +59,13 @@ private func add(
     if entry.isLearner, entry.name.isEmpty, !isOld, isUnused {
         return .act(
             [.adoptLearner(member: member.name, id: entry.id)],
-            because: "the cluster lists it already",
+            because: "the cluster already lists it as a learner",
             .recovering
         )
     }
     return .act(
         [.remove(id: entry.id)],
-        because: "it is listed with the address of \(member.name) and is no member that we know",
+        because: "this unmanaged member is listed with the peer URL of \(member.name)",
         .recovering
     )
 }
@@ -77,7 +81,7 @@ private func promote(
     if seen.forgetsUsers(observed) {
         return .act(
             [.restart(member: member.name)],
-            because: "\(member.name) knows the cluster's users only after another start",
+            because: "\(member.name) needs a restart to load the cluster's users",
             .recovering
         )
     }
@@ -85,7 +89,7 @@ private func promote(
         seen.now.monotonic - since >= seen.spec.healing.learnerTimeout
     {
         if let plan = haltAtJoiner(record, seen, isLate: true) { return plan }
-        let why = "\(member.name) has made no progress for \(seen.seconds(since: since))"
+        let why = "learner \(member.name) has made no progress for \(seen.seconds(since: since))"
         if let held = seen.tooManyLearners(record) {
             findings.note(.degraded, "ReplacementHeld", "\(why); \(held)", member: member.name)
             return nil
@@ -102,7 +106,7 @@ private func promote(
         return observed.isRunning
             ? .wait(
                 for: "\(member.name) to catch up",
-                because: "\(member.name) joins",
+                because: "\(member.name) is joining as a learner",
                 .recovering,
                 recheckAfter: .milliseconds(200)
             ) : nil
@@ -111,15 +115,15 @@ private func promote(
     let left = trial - (seen.now.monotonic - since)
     guard left <= .zero else {
         return .wait(
-            for: "\(member.name) to have served for \(trial.text)",
-            because: "\(member.name) joins, and has not yet proven itself",
+            for: "\(member.name) to stay healthy for \(trial.text)",
+            because: "learner \(member.name) must stay healthy before it is promoted",
             .recovering,
             recheckAfter: min(left, .seconds(2))
         )
     }
     return .act(
         [.promote(member: member.name)],
-        because: "\(member.name) has served for \(seen.seconds(since: since))",
+        because: "\(member.name) has been healthy for \(seen.seconds(since: since))",
         .recovering
     )
 }

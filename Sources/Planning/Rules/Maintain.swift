@@ -11,7 +11,7 @@ func maintain(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         among: record.members.filter { seen.defragmentDue.contains($0.name) }
     )
     if let lack { findings.note(.degraded, "DiskPressure", lack) }
-    if var plan = defragment(due, electorate, record, seen, "the schedule says so") {
+    if var plan = defragment(due, electorate, record, seen, "scheduled defragmentation is due") {
         plan.phase = .running
         return plan
     }
@@ -19,7 +19,7 @@ func maintain(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     guard electorate.voters.count > 1, interval > .zero,
         seen.now.monotonic - seen.comparedAt >= interval
     else { return nil }
-    return .act([.compareHashes], because: "the last comparison is long ago", .running)
+    return .act([.compareHashes], because: "the periodic hash check is due", .running)
 }
 
 extension ClusterSpec.Defragment {

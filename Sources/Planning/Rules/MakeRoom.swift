@@ -10,7 +10,7 @@ func makeRoom(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     if !stale.isEmpty {
         return .act(
             [.disarm(stale)],
-            because: "it is the alarm of a member that is no more",
+            because: "the member that raised the alarm was removed",
             .recovering
         )
     }
@@ -21,10 +21,10 @@ func makeRoom(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     let quota = record.applied.spec.storage.quota
     let limit = Double(quota.bytes) * enough
     if record.rollout == nil, electorate.isWhole, seen.isFarBelow(limit) {
-        return .act([.disarm(alarms)], because: "the quota is larger by now", .recovering)
+        return .act([.disarm(alarms)], because: "the quota has been raised", .recovering)
     }
     guard seen.spaceWork.compaction != nil else {
-        return .act([.compact], because: "the store is full: its history is dropped", .recovering)
+        return .act([.compact], because: "the database is over its quota (NOSPACE)", .recovering)
     }
     let (left, lack) = seen.thoseWithRoom(
         among: serving.filter { member in
@@ -33,7 +33,7 @@ func makeRoom(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         }
     )
     if left.isEmpty, let lack {
-        findings.note(.degraded, "DiskPressure", "the store is full and stays so: \(lack)")
+        findings.note(.degraded, "DiskPressure", "the database remains over its quota: \(lack)")
         return nil
     }
     let isSafe = electorate.isWhole || left.allSatisfy { electorate.servesWithout($0.id ?? "") }
@@ -41,32 +41,39 @@ func makeRoom(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         findings.note(
             .degraded,
             "NoSpace",
-            "the store is full; no member gives back what it does not use while only "
-                + "\(electorate.healthy.count) of \(electorate.voters.count) voters serve"
+            "the database is over its quota, but cannot be defragmented while only "
+                + "\(electorate.healthy.count) of \(electorate.voters.count) voters are healthy"
         )
         return nil
     }
     if !left.isEmpty, seen.isComingBack() { return nil }
-    if let plan = defragment(left, electorate, record, seen, "the store is full") { return plan }
+    if let plan = defragment(left, electorate, record, seen, "the database is over its quota") {
+        return plan
+    }
     let full = serving.first { member in
         Double(seen.member(member.name)?.probe.dbSize ?? 0) >= limit
     }
     if let full {
-        let why = "\(full.name) is full even without history and gaps"
+        let why =
+            "\(full.name) is still near or over its quota after compaction and defragmentation"
         if seen.hasChangedSinceCompaction {
-            return .act([.compact], because: "\(why), but keys were deleted", .recovering)
+            return .act(
+                [.compact],
+                because: "\(why), but keys have been deleted since",
+                .recovering
+            )
         }
         findings.note(
             .degraded,
             "NoSpace",
-            "\(why): raise spec.storage.quota, or delete keys until it holds less than "
+            "\(why): raise spec.storage.quota, or delete keys until the database is below "
                 + "\(Int(enough * 100))% of \(quota)"
         )
         return nil
     }
     return .act(
         [.disarm(alarms)],
-        because: "every member has room again",
+        because: "every member is below its quota again",
         .recovering
     )
 }
@@ -120,7 +127,12 @@ func defragment(
     }
     guard let leader = left.first, let id = leader.id else { return nil }
     if electorate.voters.count > 1, let handover = handOver(from: id, record, seen) {
-        return .act([handover], because: "\(reason), and \(leader.name) leads", .recovering)
+        return .act(
+            [handover],
+            because:
+                "\(reason), and \(leader.name) must not be the leader while it is defragmented",
+            .recovering
+        )
     }
     return .act([.defragment(member: leader.name)], because: reason, .recovering)
 }

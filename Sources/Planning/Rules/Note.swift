@@ -6,33 +6,42 @@ func note(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         findings.note(
             .unmet,
             "SpecRejected",
-            "the last accepted spec stays in force: \(rejected)"
+            "spec rejected, the last accepted spec stays in effect: \(rejected)"
         )
     }
     guard case .read(let record) = seen.record else { return nil }
     for member in seen.membersWithoutFiles {
         let what =
             member.directory == .intact
-            ? "its database is gone: stop whatever deletes files; its log may not be enough to "
-                + "start it again"
-            : "its files are gone: stop whatever deletes them; it is not started again as it is"
+            ? "its database file was deleted: stop whatever is deleting files; its WAL may not be "
+                + "enough to restart it"
+            : "its data files were deleted: stop whatever is deleting them; it cannot be restarted "
+                + "without them"
         findings.note(
             .degraded,
             "DataVanished",
-            "\(member.name) runs and \(what)",
+            "\(member.name) is running, but \(what)",
             member: member.name
         )
     }
     if let stray = seen.strays.first {
         // It may answer clients, or others of its cluster, with what is long past.
-        let what = "data that no member has is in use: \(stray)"
-        findings.note(.degraded, "ForeignProcess", "\(what); end it, or look into a copy elsewhere")
+        let what = "a data directory that belongs to no current member is in use: \(stray)"
+        findings.note(
+            .degraded,
+            "ForeignProcess",
+            "\(what); stop that process, or run it on a copy elsewhere"
+        )
     }
     // A plan that nothing follows yet is made anew.
     if record.phase == .planned { return nil }
     if let restore = seen.spec.restore, record.ignores(restore) {
-        let what = "restore \(restore.id) was carried out, and spec.restore has changed since"
-        findings.note(.unmet, "RestoreIgnored", "\(what): give it another id")
+        let what = "spec.restore has changed, but restore \(restore.id) has already run"
+        findings.note(
+            .unmet,
+            "RestoreIgnored",
+            "\(what): set a new spec.restore.id to restore again"
+        )
     }
     noteLeadership(seen, &findings)
     noteDiskPressure(record, seen, &findings)
@@ -68,18 +77,22 @@ private func noteScaling(
     let joining = record.staying.first { !$0.isVoter }
     let next = joining?.ordinal ?? record.nextOrdinal
     if let leaving, leaving.departure?.isFinal == true {
-        findings.note(.underway, "Replacing", "\(leaving.name) leaves, and another follows it")
+        findings.note(
+            .underway,
+            "Replacing",
+            "removing \(leaving.name); a new member will replace it"
+        )
     } else if record.isSuccessor(next), voters < wanted {
-        let name = joining?.name ?? "another"
-        findings.note(.underway, "Replacing", "\(name) takes the place of a member that has left")
+        let name = joining?.name ?? "a new member"
+        findings.note(.underway, "Replacing", "\(name) is replacing a removed member")
     } else {
         let state =
             if let leaving {
-                "\(leaving.name) leaves"
+                "\(leaving.name) is being removed"
             } else if let joining {
-                "\(joining.name) joins"
+                "\(joining.name) is joining"
             } else {
-                "there \(voters == 1 ? "is" : "are") \(voters)"
+                "the cluster has \(counted(voters, "voter"))"
             }
         findings.note(.underway, scaling, "spec.replicas is \(wanted), and \(state)")
     }

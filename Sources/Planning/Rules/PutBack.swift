@@ -12,7 +12,7 @@ func putBack(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         guard member.directory == .aside else { continue }
         return .act(
             [.putBack(member: member.name, from: aside(member.name))],
-            because: "it was put aside to make room for another's",
+            because: "it was moved aside to free the path for another member's directory",
             .recovering
         )
     }
@@ -22,7 +22,7 @@ func putBack(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     if let first = running.first {
         return .act(
             [.stop(members: running)],
-            because: "the directory in \(first)'s place is another member's",
+            because: "the directory at \(first)'s path belongs to another member",
             .recovering
         )
     }
@@ -33,14 +33,15 @@ func putBack(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         case .gone:
             return .act(
                 [.putBack(member: home.name, from: member.name)],
-                because: "the directory in \(member.name)'s place is \(home.name)'s",
+                because: "the directory at \(member.name)'s path belongs to \(home.name)",
                 .recovering
             )
         case .empty:
             // Somebody exchanged the data of two of which one had none yet.
             return .act(
                 [.putAside(member: member.name, from: home.name)],
-                because: "\(home.name)'s data are in \(member.name)'s place, and its own has none",
+                because: "\(home.name)'s data is at \(member.name)'s path, and its own path holds "
+                    + "no data",
                 .recovering
             )
         case .intact, .damaged, .foreign, .unknown, .misplaced, .aside: continue
@@ -50,7 +51,8 @@ func putBack(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         guard let owner = member.owner else { continue }
         return .act(
             [.putAside(member: owner, from: member.name)],
-            because: "the directory in \(member.name)'s place is \(owner)'s, whose own is taken",
+            because: "the directory at \(member.name)'s path belongs to \(owner), whose own path "
+                + "is occupied",
             .recovering
         )
     }

@@ -22,16 +22,16 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         facts.append("the data of \(lost.count) of \(voters.count) voters is lost (\(names))")
     }
     if !absent.isEmpty {
-        facts.append("\(absent.joined(separator: ", ")), which somebody added, never started")
+        facts.append("unmanaged voters never started (\(absent.joined(separator: ", ")))")
     }
     if facts.isEmpty {
         // Ours are only cut off for a moment, maybe.
         guard seen.isLeaderless(record) else { return nil }
-        facts.append("voters that somebody added are given up")
+        facts.append("unmanaged voters are considered lost")
     }
     let what = facts.joined(separator: ", and ")
     if let unknown = seen.uncertain {
-        let why = "\(what), and nobody can tell what is in \(unknown.name)'s place"
+        let why = "\(what), and the state of \(unknown.name)'s data is unknown"
         findings.note(.degraded, "QuorumUnknown", why)
         return .refuse("QuorumUnknown", because: why)
     }
@@ -39,21 +39,22 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     if let last = seen.membersWithoutFiles.first ?? seen.members.first(where: \.lacksDatabase) {
         // A recovery would begin with its end.
         let why =
-            "\(what), and \(last.name) has the rest in files that were deleted while it runs: save "
-            + "it before that ends (`etcdctl snapshot save`; of a real etcd copy the deleted `db` "
-            + "from /proc/\(last.processID ?? 0)/fd), and name the file in spec.restore"
+            "\(what), and \(last.name) holds the remaining data in files that were deleted while "
+            + "it was running: save it before the process exits (`etcdctl snapshot save`; for "
+            + "real etcd, copy the deleted `db` from /proc/\(last.processID ?? 0)/fd) and set "
+            + "spec.restore.from.file to the copy"
         return .refuse("DataVanished", because: why)
     }
     guard lost.count < voters.count else {
         if let wanted = wantedRestore(seen) {
             findings.note(.degraded, "EverythingLost", what)
-            return .wait(for: "the backup of restore \(wanted.id)", because: what, .recovering)
+            return .wait(for: "the backup for restore \(wanted.id)", because: what, .recovering)
         }
         if let left = rescue(record, seen)?.left {
             findings.note(.degraded, "EverythingLost", what)
             return .wait(
-                for: "the lost data to come back, for another \(left.components.seconds) s; then "
-                    + "the last backup takes its place",
+                for: "the lost data to reappear (\(left.components.seconds)s until the latest "
+                    + "backup is restored)",
                 because: what,
                 .recovering,
                 recheckAfter: min(left, .seconds(2))
@@ -61,8 +62,8 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         }
         if let copy = seen.copyOfLearner(record) {
             let why =
-                "\(what). \(copy), which was joining, has a copy, and nobody can tell whether of "
-                + "all: to go on from that, set \(record.consentText)"
+                "\(what). Learner \(copy) has a copy that may be incomplete: to recover from it, "
+                + "set \(record.consentText)"
             guard record.hasConsent else {
                 return .refuse("QuorumLost", because: why)
             }
@@ -70,32 +71,33 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         }
         let way =
             seen.backups?.last.map { backup in
-                "go on from backup \(backup.name) with `etcd-operator restore "
+                "restore backup \(backup.name) with `etcd-operator restore "
                     + "\(record.cluster.argument)`"
             } ?? "name a backup in spec.restore"
         let why =
-            "\(what), so there is nothing here to go on from. An empty cluster in its place would "
-            + "look like a healthy one: put the data back, \(way), or delete the cluster and "
-            + "declare it again"
+            "\(what), so no member is left to recover from. The operator does not start an empty "
+            + "cluster, which would look healthy: put the data back, \(way), or delete and "
+            + "recreate the cluster"
         findings.note(.degraded, "EverythingLost", why)
         return .refuse("EverythingLost", because: why)
     }
     let policy = seen.spec.healing.quorumLoss.policy
-    let why = "\(what), and the others are no quorum"
+    let why = "\(what), and the remaining voters cannot form a quorum"
     findings.note(.degraded, "QuorumLost", why)
     if record.isAdopting {
         // What was acknowledged may be known to them alone, and they cannot be read at rest.
-        let what = "and some of these are somebody else's: save what each of them holds "
-        return .refuse("QuorumLost", because: "\(why), \(what)(`etcdctl snapshot save`)")
+        let what = "adoption is incomplete, so save a snapshot of each remaining member "
+        return .refuse("QuorumLost", because: "\(why); \(what)(`etcdctl snapshot save`)")
     }
     if let stranger = record.startedStrangers.first, !record.hasConsent {
         let way =
             seen.strangerProbes[stranger.id] == nil
-            ? "start it again; or, to go on without it, set \(record.consentText)"
-            : "save what it holds (`etcdctl snapshot save`), and name the file in spec.restore"
+            ? "restart it, or to recover without it, set \(record.consentText)"
+            : "save a snapshot of it (`etcdctl snapshot save`) and set spec.restore.from.file to "
+                + "that file"
         return .refuse(
             "QuorumLost",
-            because: "\(why). \(stranger.summary), which somebody else has added, may know more: "
+            because: "\(why). Unmanaged voter \(stranger.summary) may have newer data: "
                 + way
         )
     }
@@ -106,7 +108,7 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         return .refuse(
             "QuorumLost",
             because:
-                "\(why). To have the cluster built anew from the survivor that knows most, set "
+                "\(why). To recover the cluster from the most up-to-date surviving member, set "
                 + record.consentText
         )
     case .manual, .automatic:
@@ -114,7 +116,8 @@ func quorumLost(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         let left = seen.spec.healing.quorumLoss.after - lasting
         guard policy == .manual || left <= .zero else {
             return .wait(
-                for: "the lost data to come back, for another \(left.components.seconds) s",
+                for:
+                    "the lost data to reappear (\(left.components.seconds)s until recovery begins)",
                 because: why,
                 .recovering,
                 recheckAfter: min(left, .seconds(2))
@@ -135,9 +138,9 @@ private func leftToStrangers(
     let names = lost.map(\.name).joined(separator: ", ")
     let others = strangers.map(\.summary).joined(separator: ", ")
     let why =
-        "the data of \(names) is lost, and what somebody else has added may have all of it "
-        + "(\(others)): save what each holds (`etcdctl snapshot save`), stop them, name the file "
-        + "with the highest revision in spec.restore, and set \(record.consentText)"
+        "the data of \(names) is lost, but unmanaged voters may have all of it (\(others)): save a "
+        + "snapshot of each (`etcdctl snapshot save`), stop them, set spec.restore.from.file to "
+        + "the snapshot with the highest revision, and set \(record.consentText)"
     findings.note(.degraded, "EverythingLost", why)
     return .refuse("EverythingLost", because: why)
 }
@@ -155,8 +158,8 @@ private func awaitStranger(
     let count = voters.count + (record.strangers?.count ?? 0)
     guard let silent, kept < count / 2 + 1, seen.isLeaderless(record) else { return nil }
     let why =
-        "nobody leads, and \(silent.summary), which somebody else has added, has a vote and does "
-        + "not answer: start it again; or, to go on without it, set \(record.consentText)"
+        "the cluster has no leader, and unmanaged voter \(silent.summary) is not responding: "
+        + "restart it, or to recover without it, set \(record.consentText)"
     findings.note(.degraded, "QuorumLost", why)
     return .refuse("QuorumLost", because: why)
 }
@@ -180,8 +183,9 @@ private func stranded(
     guard !silent.isEmpty, count - lost.count - silent.count < count / 2 + 1 else { return nil }
     let names = silent.map(\.name).joined(separator: ", ")
     let why =
-        "the data of \(lost.map(\.name).joined(separator: ", ")) is lost, and \(names), which "
-        + "somebody else runs, does not answer: start it again, or save what the others hold"
+        "the data of \(lost.map(\.name).joined(separator: ", ")) is lost, and original members of "
+        + "the adopted cluster are not responding (\(names)): restart them, or save snapshots of "
+        + "the remaining members"
     findings.note(.degraded, "QuorumLost", why)
     return .refuse("QuorumLost", because: why)
 }
@@ -201,9 +205,9 @@ private func deserted(
         let since = gone.failingSince, seen.now.monotonic - since >= seen.spec.healing.replaceAfter
     else { return nil }
     let why =
-        "\(last.name) waits for the vote of \(leaver.name), which somebody else runs and which was "
-        + "to leave: start that again; if it ends as one that was removed, save what \(last.name) "
-        + "holds (`etcdctl snapshot save`) and restore that"
+        "\(last.name) needs the vote of \(leaver.name), an original member of the adopted cluster "
+        + "that was being removed: restart \(leaver.name); if it exits because it was removed, "
+        + "save a snapshot of \(last.name) (`etcdctl snapshot save`) and restore that"
     findings.note(.degraded, "QuorumLost", why)
     return .refuse("QuorumLost", because: why)
 }

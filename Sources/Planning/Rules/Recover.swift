@@ -22,7 +22,9 @@ func recover(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         if let held = heldData(seen) { return .refuse("ForeignProcess", because: held) }
         if let plan = putBack(seen, &findings) { return plan }
         if let unknown = seen.uncertain {
-            let why = "nobody can tell what is in \(unknown.name)'s place, and it may know most"
+            let why =
+                "cannot select a surviving member: the state of \(unknown.name)'s data is unknown, "
+                + "and it may be the most up to date"
             findings.note(.degraded, "QuorumUnknown", why)
             return .refuse("QuorumUnknown", because: why)
         }
@@ -34,15 +36,16 @@ func recover(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         }
         let known = seen.fetched(for: wanted)
         guard let prepared = known, prepared.failure == nil else {
-            let what = "what was saved after the last revision that the survivor has"
+            let what = "the backed-up changes that the surviving member lacks"
             if let failure = known?.failure {
-                findings.note(.degraded, "RestoreFailed", "\(what) cannot be had: \(failure)")
+                findings.note(.degraded, "RestoreFailed", "cannot fetch \(what): \(failure)")
             }
             return .wait(for: what, because: recovery.why, .recovering)
         }
         let why =
-            "\(prepared.source) has what the survivor has not, which ends with revision "
-            + "\(recovery.salvaged?.revision ?? 0) of term \(recovery.source?.lastTerm ?? 0)"
+            "\(prepared.source) has changes missing from the surviving member, whose data ends at "
+            + "revision \(recovery.salvaged?.revision ?? 0) in term "
+            + "\(recovery.source?.lastTerm ?? 0)"
         return .act([.beginRestore(prepared)], because: why, .recovering)
     case .retiring: return .act([.retireOld], because: recovery.why, .recovering)
     }
@@ -91,7 +94,7 @@ private func objection(
             // Whoever was joining may have a part of it: that is asked for.
             || !record.hasConsent && isAllLost(record, seen)
     {
-        return "no voter has its data any more"
+        return "every voter has lost its data"
     }
     // One that nothing has ever run in has nothing to go back to.
     if recovery.restore != nil, record.phase != .bootstrapped { return nil }
@@ -99,11 +102,12 @@ private func objection(
     guard let restore = recovery.restore, !restore.id.hasPrefix(dataLoss) else {
         // Rule 14: that outranks what the operator does by itself. If it is still lost when the
         // members may run again, this begins anew.
-        if record.desired == .down { return "`down` was asked for" }
+        if record.desired == .down { return "the cluster was stopped with `etcd-operator down`" }
         if seen.spec.replicas == 0 { return "spec.replicas is 0" }
-        return isLost(record, seen) ? nil : "a majority has its data after all"
+        return isLost(record, seen) ? nil : "a majority of the voters have their data again"
     }
-    return seen.spec.restore?.id == restore.id ? nil : "spec.restore \(restore.id) was taken back"
+    return seen.spec.restore?.id == restore.id
+        ? nil : "restore \(restore.id) was removed from spec.restore"
 }
 
 /// No voter has its data any more, nor has anybody else.

@@ -47,7 +47,7 @@ private func departure(
         return Departure(loss.cause, loss.why, at: seen.now.wall)
     }
     if findings.removed.contains(member.name) {
-        let why = "\(member.name) was taken off the member list by somebody else"
+        let why = "\(member.name) was removed from the member list outside the operator"
         return Departure(.removed, why, at: seen.now.wall, unlistedAt: seen.now.wall)
     }
     // What it writes goes nowhere. While all others have their files they have all that it knows;
@@ -59,14 +59,15 @@ private func departure(
             $0.name == member.name || seen.member($0.name)?.directory == .intact
         })
     {
-        let why = "\(member.name) runs, and its files are gone"
+        let why = "\(member.name) is running, but its data files were deleted"
         return Departure(.dataLost, why, at: seen.now.wall)
     }
     guard member.isVoter, findings.blocked[member.name] == nil, observed.hangs(in: seen),
         observed.wasRestartedInVain, let since = observed.unservedSince,
         seen.now.monotonic - since >= seen.spec.healing.replaceAfter
     else { return nil }
-    let why = "\(member.name) has not served for \(seen.seconds(since: since)), restart or not"
+    let why =
+        "\(member.name) has been unhealthy for \(seen.seconds(since: since)) despite a restart"
     return Departure(.unhealthy, why, at: seen.now.wall)
 }
 
@@ -82,7 +83,10 @@ private func hindrance(
     // written down.
     if departure.cause == .removed { return nil }
     if let unknown = seen.uncertain {
-        return ("ReplacementHeld", "not while nobody can tell what is in \(unknown.name)'s place")
+        return (
+            "ReplacementHeld",
+            "not replacing it while the state of \(unknown.name)'s data is unknown"
+        )
     }
     // Who was given up before may be needed for a quorum as long as this one has a vote.
     let isInTheWay = member.id.map { !electorate.healthy.contains($0) } ?? false
@@ -90,7 +94,7 @@ private func hindrance(
         !isInTheWay || other.departure?.isFinal != true || electorate.canLose(other)
     }
     if let other = before {
-        return ("ReplacementHeld", "\(other.name) leaves first")
+        return ("ReplacementHeld", "\(other.name) must be removed first")
     }
     guard let id = member.id, electorate.voters.contains(id) else {
         // A learner is not missed.
@@ -99,32 +103,40 @@ private func hindrance(
     if !electorate.canLose(id) {
         return (
             "ReplacementHeld",
-            "without it there would be no quorum: \(electorate.healthy.count) of "
-                + "\(electorate.voters.count) voters serve"
+            "removing it would lose quorum: \(electorate.healthy.count) of "
+                + "\(electorate.voters.count) voters are healthy"
         )
     }
     // The cluster would go on with somebody else's voters, and no member of ours could join it.
     guard record.staying.contains(where: { $0.isVoter && $0.name != member.name }) else {
-        return ("ReplacementHeld", "it is the only voter that this operator runs")
+        return (
+            "ReplacementHeld", "not replacing it: it is the only voter that this operator manages"
+        )
     }
     // One at a time (safety rule 13). Who has lost its data is not taken away by this.
     if departure.cause == .unhealthy, seen.isComingBack(exceptFor: member.name) {
-        return ("ReplacementHeld", "another member is on its way back")
+        return (
+            "ReplacementHeld", "waiting for another voter to become healthy before replacing it"
+        )
     }
     if let lack = seen.lacksRoomForNext(in: record, after: member.name) {
-        return ("DiskPressure", "it is not replaced now: \(lack)")
+        return ("DiskPressure", "not replacing it: \(lack)")
     }
     if departure.cause == .unhealthy, let suspicion = seen.fleet.suspicion {
-        return ("ObserverSuspect", "it is left alone: \(suspicion)")
+        return ("ObserverSuspect", "not replacing it: \(suspicion)")
     }
     if let last = record.replacedLately(at: seen.now.wall) {
         return (
             "ReplacementHeld",
-            "\(last.member) was replaced at \(last.at), and a cluster gets one replacement an hour"
+            "not replacing it yet: \(last.member) was replaced at \(last.at), and the limit is one "
+                + "replacement per cluster per hour"
         )
     }
     if seen.fleet.replacing >= FleetObservation.mostReplacing {
-        return ("ReplacementHeld", "\(seen.fleet.replacing) other clusters are being repaired")
+        return (
+            "ReplacementHeld",
+            "not replacing it yet: \(seen.fleet.replacing) other clusters are replacing members"
+        )
     }
     return nil
 }
@@ -137,7 +149,7 @@ extension Observation {
     func tooManyLearners(_ record: ClusterRecord) -> String? {
         let count = record.givenUpLately(at: now.wall).count { !$0.wasVoter }
         guard count >= mostLearners else { return nil }
-        return "\(count) that joined were given up within the hour"
+        return "not replacing it yet: \(count) learners were already removed in the last hour"
     }
 
     /// A stopped member of whose data nobody can tell whether it is lost: unreadable, or somebody

@@ -34,7 +34,7 @@ func startStopped(
         case .withdraw:
             let step = Step.withdrawLaunch(member: member.name)
             steps.append(step)
-            reasons[step] = "\(member.name) ended before it had written anything"
+            reasons[step] = "\(member.name) exited before writing any data"
         case .start(let state):
             // Who joins needs the others, and is no help where a majority is lost, unless it has
             // got a vote since the record was written: it will say so.
@@ -71,7 +71,7 @@ func startStopped(
     }
     if let waiting {
         findings.nextStart = .wait(
-            for: "\(waiting.member)'s next start",
+            for: "\(waiting.member)'s restart backoff to expire",
             because: "\(waiting.member) has failed repeatedly",
             .recovering,
             recheckAfter: waiting.until - seen.now.monotonic

@@ -8,16 +8,16 @@ func restore(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     else { return nil }
     // Once all are stopped it could neither go on nor back before somebody has put that right.
     if let why = heldData(seen) ?? seen.unreadable ?? seen.refusal {
-        findings.note(.unmet, "RestoreFailed", "restore \(wanted.id) does not begin: \(why)")
+        findings.note(.unmet, "RestoreFailed", "cannot start restore \(wanted.id): \(why)")
         return nil
     }
     if let stranger = seen.heirOfTheOld(record) {
         findings.note(
             .unmet,
             "RestoreFailed",
-            "restore \(wanted.id) does not begin: \(stranger.summary), which somebody has added, "
-                + "would go on with what is now: remove it (`etcdctl member remove "
-                + "\(stranger.id)`), or stop it for good and set \(record.consentText)"
+            "cannot start restore \(wanted.id): unmanaged voter \(stranger.summary) would keep "
+                + "running with the old data; remove it (`etcdctl member remove \(stranger.id)`), "
+                + "or stop it permanently and set \(record.consentText)"
         )
         return nil
     }
@@ -36,16 +36,16 @@ func beginRestore(
         return nil
     }
     if let failure = prepared.failure {
-        findings.note(.unmet, "RestoreFailed", "restore \(wanted.id) does not begin: \(failure)")
+        findings.note(.unmet, "RestoreFailed", "cannot start restore \(wanted.id): \(failure)")
         return nil
     }
     let reason =
         if wanted.id == formerLife {
-            "all that was here of the cluster is lost, and \(prepared.source) is there"
+            "the cluster has no local state, and \(prepared.source) is available"
         } else if wanted.id.hasPrefix(dataLoss) {
-            "the data of all members is lost, and \(prepared.source) is there"
+            "the data of all members is lost, and \(prepared.source) is available"
         } else {
-            "spec.restore \(wanted.id) asks for \(prepared.source)"
+            "restore \(wanted.id) in spec.restore requests \(prepared.source)"
         }
     return .act([.beginRestore(prepared)], because: reason, .recovering)
 }

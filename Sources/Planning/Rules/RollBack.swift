@@ -16,7 +16,7 @@ func rollBack(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             else { continue }
             return .act(
                 [.rollBack(member: member.name, why: record.rollout?.halted ?? "")],
-                because: "its way back is written down",
+                because: "the rollback of \(member.name) is in progress",
                 .recovering
             )
         }
@@ -52,7 +52,7 @@ func haltAtJoiner(
             let why = observed.failureToComeUp(seen, joins: true, isLate: isLate)
         else { continue }
         return .act(
-            [.haltRollout(why: "\(member.name), which joins with it, \(why)")],
+            [.haltRollout(why: "new member \(member.name) \(why)")],
             because: "\(member.name) \(why)",
             .recovering
         )
@@ -83,14 +83,15 @@ extension MemberObservation {
             // for many reasons, and `unhang` starts them once more: only then is it the launch.
             guard !joins, wasRestartedInVain, hangs(in: seen), Electorate(seen)?.hasQuorum == true
             else { return nil }
-            return "has not served for \(seen.seconds(since: failingSince)) with what is rolled out"
+            return "has been unhealthy for \(seen.seconds(since: failingSince)) with the new "
+                + "configuration"
         }
         // The first of the streak was ended on purpose, or is the first of all.
         guard let exit = exits.last,
             let enough = exit.cause.failuresThatBlameTheLaunch(joins: joins),
             exits.streak > (isLate ? 0 : enough)
         else { return nil }
-        return "does not come up with what is rolled out: it \(exit.cause)"
+        return "failed with the new configuration: it \(exit.cause)"
     }
 
     /// It did when it ran last, and has not served since: it runs now only to do so once more.

@@ -14,7 +14,7 @@ func rollOut(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         }
         return .act(
             [.finishRollout],
-            because: "all \(counted(record.members.count, "member")) are launched with it",
+            because: "\(counted(record.members.count, "member")) updated",
             .rollingOut
         )
     }
@@ -42,7 +42,7 @@ func repair(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         let exit = seen.member(member.name)?.exits.last.map { "\($0.cause)" } ?? ""
         return .act(
             [.correctLaunch(member: member.name, keepsEngine: keepsEngine)],
-            because: "\(member.name) \(exit), and the spec was changed since",
+            because: "\(member.name) \(exit); the spec has changed since",
             .recovering
         )
     }
@@ -68,7 +68,8 @@ func beginRollOut(_ record: ClusterRecord, _ seen: Observation, waits: Bool = tr
     return .act(
         [.beginRollout(target)],
         because: differences.map(\.description).joined(separator: ", ")
-            + (hasNoBackup ? "; no backup comes first, as spec.backup.store names no place" : ""),
+            + (hasNoBackup
+                ? "; skipping the pre-upgrade backup because spec.backup.store is not set" : ""),
         .rollingOut
     )
 }
@@ -83,7 +84,7 @@ private func prove(_ record: ClusterRecord, _ seen: Observation, _ findings: Fin
         guard observed.isStopping || isSafe else { return nil }
         return .act(
             [.relaunch(member: member.name)],
-            because: "its new launch is written down",
+            because: "the update of \(member.name) is in progress",
             .rollingOut
         )
     }
@@ -94,7 +95,7 @@ private func prove(_ record: ClusterRecord, _ seen: Observation, _ findings: Fin
     else { return nil }
     guard observed.probe.isServing, let since = observed.servingSince else {
         return .wait(
-            for: "\(member.name) to serve as it is launched now",
+            for: "\(member.name) to become healthy with the new configuration",
             because: record.progressOfRollout,
             .rollingOut,
             recheckAfter: .milliseconds(200)
@@ -103,7 +104,7 @@ private func prove(_ record: ClusterRecord, _ seen: Observation, _ findings: Fin
     let left = seen.spec.healing.probation - (seen.now.monotonic - since)
     guard left <= .zero else {
         return .wait(
-            for: "\(member.name) to have served for \(seen.spec.healing.probation.text)",
+            for: "\(member.name) to stay healthy for \(seen.spec.healing.probation.text)",
             because: record.progressOfRollout,
             .rollingOut,
             recheckAfter: min(left, .seconds(2))
@@ -114,8 +115,8 @@ private func prove(_ record: ClusterRecord, _ seen: Observation, _ findings: Fin
     return .act(
         [.accept(member: member.name)],
         because:
-            "\(member.name) has served for \(seen.seconds(since: since)), and its data is what "
-            + "the others hold",
+            "\(member.name) has been healthy for \(seen.seconds(since: since)), and its data "
+            + "matches the other members'",
         .rollingOut
     )
 }
@@ -143,8 +144,8 @@ func compare(
         if verdict.isBad || left > .zero {
             return .wait(
                 for: verdict.isBad
-                    ? "all members to hold the same" : "another comparison of the members' data",
-                because: "the last comparison says: \(verdict)",
+                    ? "the members' data hashes to match" : "another hash comparison",
+                because: "last hash comparison: \(verdict)",
                 .rollingOut,
                 recheckAfter: max(left, betweenComparisons)
             )
@@ -153,7 +154,7 @@ func compare(
     // Each comparison reads all data of everybody: none is made that can tell nothing.
     if let absent = voters.first(where: { seen.member($0)?.probe.isServing != true }) {
         return .wait(
-            for: "\(absent) to serve, so that the members' data can be compared",
+            for: "\(absent) to become healthy, so that data hashes can be compared",
             because: record.progressOfRollout,
             .rollingOut
         )
@@ -180,7 +181,7 @@ private func relaunchNext(
     else { return nil }
     return .act(
         [handover],
-        because: "\(leader.name) leads, and is the last to be launched anew",
+        because: "the leader \(leader.name) is the last member to update",
         .rollingOut
     )
 }
@@ -196,8 +197,7 @@ func noteRollout(_ record: ClusterRecord, _ seen: Observation, _ findings: inout
         findings.note(
             .unmet,
             "RolloutHalted",
-            "\(record.progressOfRollout), and no other gets it before the spec is changed: "
-                + halted
+            "rollout halted (\(record.progressOfRollout)): \(halted); change the spec to resume"
         )
     } else if record.isAdopting {
         findings.note(.underway, adopting, record.progressOfRollout)
@@ -206,15 +206,15 @@ func noteRollout(_ record: ClusterRecord, _ seen: Observation, _ findings: inout
         findings.note(
             failure == nil ? .underway : .unmet,
             "RolloutHeld",
-            "generation \(record.accepted.metadata.generation) is to be rolled out, and a backup "
-                + "comes first, since \(edit) changes" + (failure.map { ": \($0)" } ?? "")
-                + " (spec.upgrade.backupFirst: Never does without)"
+            "the rollout of generation \(record.accepted.metadata.generation) is waiting for a "
+                + "backup because \(edit) changed" + (failure.map { ": \($0)" } ?? "")
+                + " (to skip the backup, set spec.upgrade.backupFirst: Never)"
         )
     } else if record.rollout != nil || seen.surges(record) {
         findings.note(.underway, rollingOut, record.progressOfRollout)
     } else if !SpecDifference.all(of: record, to: seen.spec).isEmpty {
         let generation = record.accepted.metadata.generation
-        findings.note(.underway, rollingOut, "generation \(generation) is to be rolled out")
+        findings.note(.underway, rollingOut, "the rollout of generation \(generation) is pending")
     }
 }
 
@@ -222,16 +222,16 @@ func noteRollout(_ record: ClusterRecord, _ seen: Observation, _ findings: inout
 private let betweenComparisons = Duration.seconds(1)
 
 extension ClusterRecord {
-    /// `2 of 3 members are launched with generation 4`
+    /// `2 of 3 members are updated to generation 4`
     var progressOfRollout: String {
         let done = members.count { !isOutdated($0) && $0.next == nil }
         let state =
             if isAdopting {
-                "ours"
+                "managed by this operator"
             } else if let rollout {
-                "launched with generation \(rollout.target.metadata.generation)"
+                "updated to generation \(rollout.target.metadata.generation)"
             } else {
-                "where the spec wants them"
+                "on the storage paths in the spec"
             }
         return "\(done) of \(counted(members.count, "member")) \(done == 1 ? "is" : "are") \(state)"
     }
@@ -286,26 +286,28 @@ extension Observation {
     func hindranceToRollOut(_ record: ClusterRecord, _ findings: Findings) -> String? {
         // What is on its way is not what is wanted any more.
         if let edit = editThatNeedsBackup(record) {
-            return "what comes next begins with a backup, since \(edit) changes"
+            return "waiting for a backup because \(edit) changed"
         }
         guard let list = memberList, let electorate = Electorate(self) else {
-            return "the next waits for a quorum to say who its members are"
+            return "waiting for a quorum to confirm the member list"
         }
         if let blocked = findings.blocked.keys.sorted().first {
-            return "the next waits until \(blocked) is well"
+            return "waiting for the problem with \(blocked) to be resolved"
         }
         guard electorate.isWhole else {
-            return "the next waits until all voters serve: \(electorate.healthy.count) of "
-                + "\(electorate.voters.count) do"
+            return "waiting for all voters to be healthy (\(electorate.healthy.count) of "
+                + "\(electorate.voters.count) are)"
         }
         guard list.entries.allSatisfy({ !$0.isLearner }), record.members.allSatisfy(\.isVoter),
             record.staying.count == record.members.count
-        else { return "the next waits until nobody joins or leaves" }
-        if leaderID == nil { return "the next waits for a leader" }
-        if isComingBack() { return "the next waits for the one before" }
+        else { return "waiting for a membership change to finish" }
+        if leaderID == nil { return "waiting for a leader" }
+        if isComingBack() { return "waiting for the previous member to become healthy" }
         let others = alarms.filter { $0.kind != .noSpace || !record.raisesQuota(to: spec) }
-        if let alarm = others.first { return "the next waits while \(alarm.kind.rawValue) stands" }
-        if let suspicion = fleet.suspicion { return "the next waits: \(suspicion)" }
+        if let alarm = others.first {
+            return "waiting for the \(alarm.kind.rawValue) alarm to be disarmed"
+        }
+        if let suspicion = fleet.suspicion { return "waiting because \(suspicion)" }
         return nil
     }
 

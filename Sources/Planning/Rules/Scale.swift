@@ -31,13 +31,14 @@ private func grow(
     // One learner at a time, and nobody comes while somebody goes.
     guard staying.allSatisfy(\.isVoter), seen.leaving(record).isEmpty else { return nil }
     if let lack = seen.lacksRoomForNext(in: record) {
-        findings.note(.degraded, "DiskPressure", "no member is added: \(lack)")
+        findings.note(.degraded, "DiskPressure", "cannot add a member: \(lack)")
         return nil
     }
     let why =
         staying.count < seen.spec.replicas
-        ? "spec.replicas is \(seen.spec.replicas) and there are \(staying.count)"
-        : "\(record.progressOfRollout), and another joins before one of the others leaves"
+        ? "spec.replicas is \(seen.spec.replicas), and the cluster has "
+            + "\(counted(staying.count, "member"))"
+        : "\(record.progressOfRollout); a new member is added before an old one is removed"
     return .act([.enlist], because: why, .recovering)
 }
 
@@ -84,8 +85,8 @@ private func shrink(
         findings.note(
             .degraded,
             "ScaleHeld",
-            "no member can leave: \(electorate.healthy.count) of \(electorate.voters.count) voters "
-                + "serve, and those who stay would be no quorum"
+            "cannot scale down: \(electorate.healthy.count) of \(electorate.voters.count) voters "
+                + "are healthy, and the remaining voters would have no quorum"
         )
         return nil
     }
@@ -104,7 +105,7 @@ private func shrink(
         if member.adopted != nil {
             "\(record.progressOfRollout)"
         } else if record.isOutdated(member), !staying.allSatisfy(record.isOutdated) {
-            "another has joined for it"
+            "a new member has replaced \(member.name)"
         } else {
             "spec.replicas is \(seen.spec.replicas)"
         }

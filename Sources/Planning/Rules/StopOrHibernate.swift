@@ -7,10 +7,13 @@ func stopOrHibernate(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     let reason: String
     let phase: Plan.Phase
     if record.desired == .down {
-        reason = "`down` was asked for; `up` starts the members again"
+        reason =
+            "the cluster was stopped with `etcd-operator down`; `etcd-operator up` starts it again"
         phase = .stopped
     } else if seen.spec.replicas == 0, record.isAdopting {
-        let why = "spec.replicas is 0, and members serve that are not ours to stop"
+        let why =
+            "cannot scale to 0 during adoption: the operator cannot stop the cluster's original "
+            + "members"
         findings.note(.unmet, adopting, why)
         return nil
     } else if seen.spec.replicas == 0 {
@@ -30,8 +33,7 @@ func heldData(_ seen: Observation) -> String? {
     for member in seen.members {
         if case .foreign(let why) = member.process { return "\(member.name): \(why)" }
         if member.isRunning, member.defiesItsEnd(at: seen.now) {
-            return "\(member.name)'s process does not end, though it was killed: it waits for "
-                + "something, which is mostly a disk"
+            return "\(member.name)'s process has not exited after SIGKILL; check for a hung disk"
         }
     }
     return nil

@@ -11,15 +11,15 @@ func unhang(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         findings.note(
             .degraded,
             "ProcessStuck",
-            "\(member.name)'s process does not end, though it was killed: it waits for something, "
-                + "which is mostly a disk (state D in `ps`)",
+            "\(member.name)'s process has not exited after SIGKILL; check for a hung disk (state D "
+                + "in `ps`)",
             member: member.name
         )
     }
     if let member = ending.first(where: { !$0.defiesItsEnd(at: seen.now) }) {
         return .act(
             [.restart(member: member.name)],
-            because: "\(member.name) was asked to end",
+            because: "\(member.name) is still shutting down",
             .recovering
         )
     }
@@ -34,12 +34,13 @@ func unhang(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             let since = member.failingSince,
             seen.now.monotonic - since >= member.patience(seen.spec.healing)
         else { continue }
-        let why = "\(member.name) has not served for \(seen.seconds(since: member.failingSince))"
+        let why =
+            "\(member.name) has been unhealthy for \(seen.seconds(since: member.failingSince))"
         guard electorate.servesWithout(id) else {
             findings.note(
                 .degraded,
                 "MemberUnhealthy",
-                "\(why); it is left alone, since no quorum serves without it",
+                "\(why); not restarting it, because the other voters are not a healthy quorum",
                 member: member.name
             )
             continue
@@ -50,7 +51,7 @@ func unhang(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             findings.note(
                 .degraded,
                 "ObserverSuspect",
-                "\(why); it is left alone: \(suspicion)",
+                "\(why); not restarting it: \(suspicion)",
                 member: member.name
             )
             continue
@@ -91,14 +92,14 @@ private func wake(
         findings.note(
             .degraded,
             "ObserverSuspect",
-            "\(silent.name) answers nothing; it is left alone: \(suspicion)",
+            "\(silent.name) is unresponsive; not restarting it: \(suspicion)",
             member: silent.name
         )
         return nil
     }
     return .act(
         [.restart(member: silent.name)],
-        because: "\(silent.name) is within reach and has answered nothing for "
+        because: "\(silent.name) is reachable but has been unresponsive for "
             + seen.seconds(since: silent.silentSince),
         .recovering
     )
@@ -158,8 +159,8 @@ extension Observation {
         return seen.isRunning && !seen.hangs(in: self)
     }
 
-    /// For messages: `90 s`.
+    /// For messages: `90s`.
     func seconds(since moment: Duration?) -> String {
-        "\((now.monotonic - (moment ?? now.monotonic)).components.seconds) s"
+        "\((now.monotonic - (moment ?? now.monotonic)).components.seconds)s"
     }
 }

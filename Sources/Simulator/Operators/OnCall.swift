@@ -20,7 +20,7 @@ final class OnCall {
     func answerQuestions(by declare: @escaping () -> Void) {
         world.stage.plan(in: 60_000_000) { [unowned self] in
             if let status = world.status, let id = status.clusterID, id != consent,
-                status.plan?.reason.contains("To have the cluster built anew") == true
+                status.plan?.reason.contains("To recover the cluster") == true
             {
                 world.note(.ask, "the recovery of \(id) is agreed to")
                 world.stage.count(.consented)
