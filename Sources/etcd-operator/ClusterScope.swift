@@ -5,21 +5,25 @@ import ClusterAPI
 /// namespace or of every one.
 struct ClusterScope: ParsableArguments {
     @Argument(
-        help: "One cluster (NAME, etcdcluster NAME or etcdcluster/NAME); all without it.",
+        help: ArgumentHelp(
+            "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
+            discussion: "Default: all clusters in the namespace.",
+            valueName: "cluster"
+        ),
         completion: .clusterNames
     )
     var words: [String] = []
 
     @OptionGroup var namespace: NamespaceOptions
 
-    @Flag(name: [.customShort("A"), .long], help: "Those of all namespaces.")
+    @Flag(name: [.customShort("A"), .long], help: "Include clusters in all namespaces.")
     var allNamespaces = false
 
     func validate() throws {
         // What the words mean is found out later: the value of a mistyped option may be among them.
         if !words.isEmpty, allNamespaces {
             throw ValidationError(
-                "--all-namespaces is for all clusters; give the namespace with -n"
+                "--all-namespaces cannot be used with a name; select the namespace with -n"
             )
         }
     }

@@ -2,26 +2,36 @@ import ArgumentParser
 import ClusterAPI
 import Operator
 
+/// Help for the argument that names a cluster.
+let clusterHelp = ArgumentHelp(
+    "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
+    valueName: "cluster"
+)
+
+/// Help for a cluster argument that may be omitted when the namespace has only one cluster.
+let optionalClusterHelp = ArgumentHelp(
+    "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
+    discussion: "May be omitted if the namespace has only one cluster.",
+    valueName: "cluster"
+)
+
 /// One cluster by name, or all of them.
 struct ClusterSelection: ParsableArguments {
-    @Argument(
-        help: "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
-        completion: .clusterNames
-    )
+    @Argument(help: clusterHelp, completion: .clusterNames)
     var words: [String] = []
 
-    @Flag(help: "Every cluster of the namespace.")
+    @Flag(help: "Select all clusters in the namespace.")
     var all = false
 
-    @Flag(name: [.customShort("A"), .long], help: "With --all: of every namespace.")
+    @Flag(name: [.customShort("A"), .long], help: "With --all, include all namespaces.")
     var allNamespaces = false
 
     @OptionGroup var namespace: NamespaceOptions
 
     func validate() throws {
-        guard words.isEmpty == all else { throw ValidationError("expected a NAME or --all") }
+        guard words.isEmpty == all else { throw ValidationError("expected either NAME or --all") }
         guard all || !allNamespaces else {
-            throw ValidationError("--all-namespaces goes with --all; give the namespace with -n")
+            throw ValidationError("--all-namespaces requires --all; select one namespace with -n")
         }
     }
 
@@ -55,7 +65,10 @@ struct ClusterSelection: ParsableArguments {
             }
         }
         guard let worst else { return }
-        throw CommandFailure(worst.code, "it failed for \(failed) of the clusters, see above")
+        throw CommandFailure(
+            worst.code,
+            "failed for \(failed) of the clusters; see the errors above"
+        )
     }
 
     /// Those that exist; a file may declare more, of which nothing can be stopped or started. One

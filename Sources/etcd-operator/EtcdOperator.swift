@@ -8,23 +8,37 @@ import Synchronization
 struct EtcdOperator: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "etcd-operator",
-        abstract: "Runs etcd clusters that are declared in YAML.",
+        abstract: "Run and manage etcd clusters that are declared in YAML files.",
         discussion: """
+            `run` starts the operator. Commands that inspect clusters read the operator's state \
+            directory, so they also work while no operator is running; they then show the last \
+            recorded state.
+
+            Name a cluster as NAME, etcdcluster NAME or ec/NAME, and its namespace with -n. With \
+            -o json or -o yaml, a list is one document of kind List.
+
             EXAMPLES
+              # Start a three-member cluster
               etcd-operator run Manifests/samples/quickstart.yaml
+
+              # Inspect it from another terminal
               etcd-operator get etcdclusters
               etcd-operator describe etcdcluster quickstart
               etcd-operator exec quickstart -- etcdctl member list
-              etcd-operator plan quickstart
-              etcd-operator logs quickstart --follow
+
+              # Stop its members and keep their data
               etcd-operator down quickstart
 
             EXIT CODES
-              0 ok, 1 failed, 2 wrong usage, 3 not found, 4 refused as unsafe
+              0  success, including Ctrl-C during --watch or --follow
+              1  failure
+              2  invalid usage, or a flag value that the schema rejects
+              3  cluster, member, backup, file or command not found
+              4  refused as unsafe, or a precondition does not hold
 
-            COMPLETION
-              etcd-operator --generate-completion-script bash > /etc/bash_completion.d/etcd-operator
-              (also zsh and fish; it completes the names of clusters and members too)
+            SHELL COMPLETION
+              # Also for zsh and fish. Completes cluster and member names too.
+              source <(etcd-operator --generate-completion-script bash)
             """,
         version: Version.current,
         subcommands: [
@@ -52,7 +66,7 @@ struct EtcdOperator: AsyncParsableCommand {
             let failure = Terminal.failure.load(ordering: .relaxed)
             if failure != 0, !(command is Run) {
                 let why = DiskError(errno: failure, "write", "standard output").reason
-                throw CommandFailure(.failed, "not all of the output could be written: \(why)")
+                throw CommandFailure(.failed, "cannot write to standard output: \(why)")
             }
         } catch {
             leave(with: error)

@@ -4,7 +4,7 @@ import Operator
 
 /// Whether a command goes on.
 struct WatchOptions: ParsableArguments {
-    @Flag(name: .shortAndLong, help: "Then go on with what is new, until Ctrl-C.")
+    @Flag(name: .shortAndLong, help: "Keep running and print updates until interrupted.")
     var watch = false
 }
 
@@ -12,7 +12,7 @@ struct WatchOptions: ParsableArguments {
 struct SinceOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Only what is not older than this, such as 90s, 10m or 2h.",
+            "Only show entries newer than this duration, such as 90s, 10m or 2h.",
             valueName: "duration"
         )
     )
@@ -66,7 +66,7 @@ struct PresenceNote {
         if presence.state != .working {
             Terminal.standardError.write(presence.note(directory))
         } else if last != nil {
-            Terminal.standardError.write("An operator is at work again.\n")
+            Terminal.standardError.write("An operator is running again.\n")
         }
     }
 }

@@ -60,17 +60,16 @@ extension EtcdBackup: ListedResource {
         let near = Suggestion.nearest(to: name.name, among: all.map(\.metadata.name))
         throw CommandFailure(
             .notFound,
-            "no file asks for a backup \(name.name) of a known cluster in namespace "
-                + name.namespace,
+            "etcdbackup \(name.name) not found for any cluster in namespace \(name.namespace)",
             remedy: near.map { "did you mean \"\($0)\"?" }
-                ?? "`etcd-operator backup list CLUSTER` lists all that the store has"
+                ?? "`etcd-operator backup list CLUSTER` lists all backups in the backup store"
         )
     }
 
     var deleted: EtcdBackup {
         var last = self
         var status = last.status ?? Status(.pending)
-        status.message = "no file asks for it any more"
+        status.message = "no longer declared in any spec file"
         last.status = status
         return last
     }

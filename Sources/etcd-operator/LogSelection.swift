@@ -33,8 +33,8 @@ struct LogSelection {
             let meanings = owners.map { "\($0.name)/\(text)" } + (isCluster ? ["ec/\(text)"] : [])
             throw CommandFailure(
                 .usage,
-                "\(text) has more than one meaning",
-                remedy: "write " + meanings.joined(separator: " or ")
+                "\(text) is ambiguous",
+                remedy: "use " + meanings.joined(separator: " or ")
             )
         }
         guard let owner = owners.first else {
@@ -76,8 +76,8 @@ struct LogSelection {
         }
         return CommandFailure(
             .notFound,
-            "no member of \(cluster.argument) was ever started",
-            remedy: "`etcd-operator plan \(cluster.argument)` says why"
+            "\(cluster.argument) has no logs: none of its members has been started",
+            remedy: "run `etcd-operator plan \(cluster.argument)` to see why"
         )
     }
 
@@ -93,7 +93,7 @@ struct LogSelection {
         let near = Suggestion.hint(for: name.name, among: names)
         throw CommandFailure(
             .notFound,
-            "there is no cluster or member \(name.name) in namespace \(name.namespace) of "
+            "cluster or member \(name.name) not found in namespace \(name.namespace) of "
                 + "\(directory.root)\(near)"
         )
     }

@@ -29,7 +29,7 @@ struct OperatorPresence {
     /// `process 4711`
     var description: String {
         guard let processID else { return "not running" }
-        return "process \(processID)" + (state == .silent ? ", which does nothing" : "")
+        return "process \(processID)" + (state == .silent ? " (unresponsive)" : "")
     }
 
     /// For the standard error beside a table; empty when there is nothing to say.
@@ -41,11 +41,12 @@ struct OperatorPresence {
         switch state {
         case .working: return ""
         case .silent:
-            return "The operator (process \(processID ?? 0)) does nothing since \(time ?? "long"): "
-                + "was it stopped, or does a disk hang?\n"
+            let when = time.map { " (last heartbeat \($0))" } ?? ""
+            return "Operator process \(processID ?? 0) is unresponsive\(when). "
+                + "Check whether it is suspended or a disk is hung.\n"
         case .absent:
             let when = time.map { " (\($0))" } ?? ""
-            return "No operator is running on \(directory.root): this is what the last one saw"
+            return "No operator is running on \(directory.root): showing the last recorded state"
                 + "\(when).\n"
         }
     }

@@ -35,7 +35,7 @@ enum ResourceKind: CaseIterable, ExpressibleByArgument {
         case 1 where !parts[0].isEmpty: return parts[0]
         case 2 where !parts[1].isEmpty:
             if try ResourceKind(checking: parts[0]) == .etcdCluster { return parts[1] }
-            throw ValidationError("this is for etcdclusters (ec), and \(parts[0]) are others")
+            throw ValidationError("this command accepts only etcdclusters (ec), not \(parts[0])")
         default: throw ValidationError("expected one NAME, etcdcluster NAME or etcdcluster/NAME")
         }
     }
@@ -48,7 +48,7 @@ enum ResourceKind: CaseIterable, ExpressibleByArgument {
         }
         let hint = Suggestion.hint(for: name, among: ResourceKind.allValueStrings)
         throw ValidationError(
-            "there is no kind \"\(name)\", only etcdclusters (ec) and etcdbackups (eb)\(hint)"
+            "unknown kind \"\(name)\": expected etcdclusters (ec) or etcdbackups (eb)\(hint)"
         )
     }
 
@@ -62,10 +62,10 @@ extension Resource {
 /// The resources a command is about: `etcdcluster NAME`, `etcdcluster/NAME`, only a kind, or only
 /// the name of a cluster.
 struct ResourceArguments: ParsableArguments {
-    @Argument(help: "etcdclusters (ec) or etcdbackups (eb), also as KIND/NAME; or a cluster.")
+    @Argument(help: "etcdclusters (ec), etcdbackups (eb), KIND/NAME, or a cluster name.")
     var kind = "etcdclusters"
 
-    @Argument(help: "The name of one of them.", completion: .clusterNames)
+    @Argument(help: "The resource name. Default: all of that kind.", completion: .clusterNames)
     var name: String?
 
     /// One word that is no kind.

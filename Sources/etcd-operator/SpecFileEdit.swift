@@ -5,19 +5,16 @@ import Planning
 
 /// How a verb that edits a cluster's file is told which.
 struct SpecFileEdit: ParsableArguments {
-    @Argument(
-        help: "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
-        completion: .clusterNames
-    )
+    @Argument(help: clusterHelp, completion: .clusterNames)
     var words: [String]
 
-    @Flag(help: "Show what would change in the file, and change nothing.")
+    @Flag(help: "Print the lines that would change, without editing the spec file.")
     var dryRun = false
 
     @Option(
         name: .shortAndLong,
         help: ArgumentHelp(
-            "The file that declares it, if that is not the one it was last read from.",
+            "The spec file to edit. Default: the file that the cluster was last read from.",
             valueName: "file"
         ),
         completion: .file()
@@ -52,7 +49,7 @@ struct SpecFileEdit: ParsableArguments {
         try check(edit, file)
         for warning in edit.warnings { Terminal.standardError.write(warning + "\n") }
         guard edit.bytes != replacement.text else {
-            print("\(name.argument): \(change) already")
+            print("\(name.argument) unchanged: \(change)")
             return
         }
         guard !dryRun else {
@@ -63,15 +60,15 @@ struct SpecFileEdit: ParsableArguments {
         try replacement.write(edit.bytes)
         print("\(name.argument) \(story(edit)): \(edit.place)")
         guard OperatorPresence(directory).processID == nil else { return }
-        Terminal.standardError.write("No operator is running: the next one takes it up.\n")
+        Terminal.standardError.write("No operator is running; the edit applies when one starts.\n")
     }
 
     private func source(of name: ClusterName, in directory: StateDirectory) throws -> String {
         guard let record = try directory.cluster(name).record() else {
             throw CommandFailure(
                 .failed,
-                "\(name.argument) was never created, so it is not known which file declares it",
-                remedy: "name it with --filename"
+                "\(name.argument) has not been created yet, so its spec file is unknown",
+                remedy: "specify the file with --filename"
             )
         }
         return record.source

@@ -15,16 +15,16 @@ struct SpecSource {
         if path == "-" { return [SpecSource(path: path)] }
         do {
             guard let status = try FileDisk().status(path) else {
-                throw CommandFailure(.notFound, "\(path): there is no such file or directory")
+                throw CommandFailure(.notFound, "\(path): no such file or directory")
             }
             guard status.isDirectory else { return [SpecSource(path: path)] }
             let names = try FileDisk().list(path).filter(SpecFile.isSpec)
             guard orNone || !names.isEmpty else {
-                throw CommandFailure(.failed, "\(path): there is no *.yaml or *.yml file in it")
+                throw CommandFailure(.failed, "\(path): directory has no *.yaml or *.yml files")
             }
             return names.map { SpecSource(path: path + (path.hasSuffix("/") ? "" : "/") + $0) }
         } catch let error as DiskError {
-            throw CommandFailure(.failed, "\(path): cannot be read: \(error.reason)")
+            throw CommandFailure(.failed, "cannot read \(path): \(error.reason)")
         }
     }
 
@@ -34,9 +34,9 @@ struct SpecSource {
         defer { if descriptor > 0 { close(descriptor) } }
         guard descriptor >= 0,
             let bytes = Terminal.contents(of: descriptor, atMost: SpecSource.maxBytes + 1)
-        else { throw CommandFailure(.failed, "\(path): cannot be read: \(systemMessage(errno))") }
+        else { throw CommandFailure(.failed, "cannot read \(path): \(systemMessage(errno))") }
         guard bytes.count <= SpecSource.maxBytes else {
-            throw CommandFailure(.failed, "\(path): is larger than \(SpecSource.maxBytes) bytes")
+            throw CommandFailure(.failed, "\(path) is larger than \(SpecSource.maxBytes) bytes")
         }
         return bytes
     }

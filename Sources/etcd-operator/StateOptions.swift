@@ -7,8 +7,9 @@ struct StateOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "The operator's state directory.",
-            discussion: "Default: $ETCD_OPERATOR_STATE_DIR; else /var/lib/etcd-operator for root "
-                + "and ~/.local/state/etcd-operator for others.",
+            discussion:
+                "Default: $ETCD_OPERATOR_STATE_DIR if set, otherwise /var/lib/etcd-operator "
+                + "for root and ~/.local/state/etcd-operator for other users.",
             valueName: "directory"
         )
     )
@@ -28,7 +29,7 @@ struct StateOptions: ParsableArguments {
 
 /// Which clusters a command is about.
 struct NamespaceOptions: ParsableArguments {
-    @Option(name: .shortAndLong, help: "The clusters' namespace.")
+    @Option(name: .shortAndLong, help: "The namespace to use.")
     var namespace = ClusterName.defaultNamespace
 
     func name(_ text: String) -> ClusterName {
@@ -45,8 +46,8 @@ extension StateDirectory {
         let names = all.map(\.name).joined(separator: ", ")
         throw CommandFailure(
             .usage,
-            "there \(all.isEmpty ? "is no cluster" : "are several clusters"), so name one",
-            remedy: all.isEmpty ? "" : "one of \(names)"
+            "namespace \(namespace.namespace) has \(all.isEmpty ? "no" : "several") clusters",
+            remedy: all.isEmpty ? "" : "specify one of \(names)"
         )
     }
 
@@ -56,17 +57,17 @@ extension StateDirectory {
             return OperatorPresence(self).correct(found)
         }
         let all = try clusters()
-        var remedy = "`etcd-operator get etcdclusters` lists those that are"
+        var remedy = "run `etcd-operator get etcdclusters` to list clusters"
         let siblings = all.filter { $0.namespace == name.namespace }.map(\.name)
         if let near = Suggestion.nearest(to: name.name, among: siblings) {
             remedy = "did you mean \"\(near)\"?"
         } else if let elsewhere = all.first(where: { $0.name == name.name }) {
             remedy =
-                "there is one in namespace \(elsewhere.namespace): add -n \(elsewhere.namespace)"
+                "it exists in namespace \(elsewhere.namespace): add -n \(elsewhere.namespace)"
         }
         throw CommandFailure(
             .notFound,
-            "there is no cluster \(name.name) in namespace \(name.namespace) of \(root)",
+            "cluster \(name.name) not found in namespace \(name.namespace) of \(root)",
             remedy: remedy
         )
     }

@@ -8,15 +8,20 @@ import Storage
 struct BackupCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Takes backups of clusters, and looks after those that there are.",
+        abstract: "Create, inspect, verify and delete backups.",
         discussion: """
-            Where backups go, when they are taken and how long they stay is said in spec.backup. \
-            All of this works with and without a running operator, and with --filename also where \
-            nothing is left but the store and the file that declares the cluster.
+            spec.backup sets a cluster's backup store, schedule and retention. These commands do \
+            not need a running operator. All except `create` also work without the state \
+            directory: pass the cluster's spec file with --filename.
+
+            To restore a backup, use `etcd-operator restore`.
 
             EXAMPLES
+              # Take a backup now, then list all backups
               etcd-operator backup create quickstart
               etcd-operator backup list quickstart
+
+              # Save the latest backup as an etcd snapshot file
               etcd-operator backup export quickstart latest quickstart.db
             """,
         subcommands: [
@@ -38,7 +43,7 @@ struct BackupScope: ParsableArguments {
     @Option(
         name: .shortAndLong,
         help: ArgumentHelp(
-            "Read where its backups are from this file, and not from the state directory.",
+            "Read spec.backup from this spec file instead of the state directory.",
             valueName: "file"
         ),
         completion: .file()
@@ -61,7 +66,7 @@ struct BackupScope: ParsableArguments {
                 throw CommandFailure(.failed, file.errors.joined(separator: "\n"))
             }
             guard let found = file.clusters.first(where: { $0.name == name }) else {
-                throw CommandFailure(.notFound, "\(filename) declares no cluster \(name)")
+                throw CommandFailure(.notFound, "\(filename) does not declare cluster \(name)")
             }
             return found
         }
@@ -82,7 +87,7 @@ struct BackupScope: ParsableArguments {
 struct BackupChoice: ParsableArguments {
     @OptionGroup var scope: BackupScope
 
-    @Argument(help: "The backup's name as `backup list` shows it, or latest.")
+    @Argument(help: "A backup name from `backup list`, or latest.")
     var backup: String
 
     func find(in series: BackupSeries) throws -> Backup {
@@ -94,14 +99,17 @@ struct BackupChoice: ParsableArguments {
 struct BackupCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create",
-        abstract: "Takes a backup now.",
+        abstract: "Take a full backup now.",
         discussion: """
-            Copies the database of a follower, compares it with another member's, stores it, reads \
-            it back, and only then counts it as a backup. Old ones go as spec.backup.retention \
-            says.
+            Takes a snapshot from a follower, compares its hash with another member's, and writes \
+            it to the backup store. The backup counts only after it has been read back and \
+            verified. Older backups are then pruned according to spec.backup.retention.
 
             EXAMPLES
+              # Take a backup
               etcd-operator backup create quickstart
+
+              # Take a backup and print its name
               etcd-operator backup create quickstart -o json | jq -r .name
             """
     )
@@ -111,7 +119,12 @@ struct BackupCreate: AsyncParsableCommand {
 
     @OptionGroup var namespace: NamespaceOptions
 
-    @Flag(help: "Write on though another operator has, which is gone.")
+    @Flag(
+        help: """
+            Take ownership of a backup location that another operator last wrote to, or that was \
+            emptied. Use only if no other operator still backs up this cluster.
+            """
+    )
     var takeOver = false
 
     @Flag(help: .hidden)
@@ -150,19 +163,26 @@ struct BackupCreate: AsyncParsableCommand {
 struct BackupList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "Lists a cluster's backups, oldest first, as the store has them.",
+        abstract: "List a cluster's backups, oldest first.",
         discussion: """
+            Lists the full backups in the cluster's backup store.
+
             EXAMPLES
+              # List backups
               etcd-operator backup list quickstart
-              etcd-operator backup list quickstart -f quickstart.yaml     nothing else is left
-              etcd-operator backup list quickstart -o json
+
+              # List backups when only the spec file and the backup store are left
+              etcd-operator backup list quickstart -f quickstart.yaml
+
+              # Include deleted backups, as JSON
+              etcd-operator backup list quickstart --deleted -o json
             """,
         aliases: ["ls"]
     )
 
     @OptionGroup var scope: BackupScope
 
-    @Flag(help: "Those too that were deleted and can still be had back.")
+    @Flag(help: "Include deleted backups that can still be recovered.")
     var deleted = false
 
     @OptionGroup var output: OutputOptions
@@ -172,7 +192,7 @@ struct BackupList: ParsableCommand {
         let contents = try storing { () throws(StoreError) in try series.contents() }
         for (name, problem) in contents.problems.sorted(by: { $0.key < $1.key }) {
             let label = Terminal.standardError.paint("warning:", .yellow)
-            Terminal.standardError.write("\(label) \(name) is no backup: \(problem)\n")
+            Terminal.standardError.write("\(label) backup \(name) is unusable: \(problem)\n")
         }
         let shown = deleted ? contents.backups : contents.kept
         if shown.isEmpty, output.format.isTable {
@@ -185,7 +205,7 @@ struct BackupList: ParsableCommand {
         for backup in shown where output.format.isTable {
             guard let since = contents.deleted[backup.name] else { continue }
             let end = Timestamp(seconds: since.advanced(by: BackupSeries.grace).seconds)
-            Terminal.standardError.write("\(backup.name) is deleted, and goes after \(end)\n")
+            Terminal.standardError.write("\(backup.name) is deleted; recoverable until \(end)\n")
         }
     }
 }
@@ -193,9 +213,13 @@ struct BackupList: ParsableCommand {
 struct BackupDescribe: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "describe",
-        abstract: "Shows all that is known of a backup, and the declaration of the cluster then.",
+        abstract: "Show the details of a backup.",
         discussion: """
+            Shows the backup's revision, hash, size, source member and encryption key ID, and the \
+            cluster's spec at the time of the backup.
+
             EXAMPLES
+              # Describe the latest backup
               etcd-operator backup describe quickstart latest
             """
     )
@@ -218,13 +242,13 @@ struct BackupDescribe: ParsableCommand {
             layout.pair("Compacted", compacted),
             layout.pair("HashKV", "\(backup.hash)"),
             layout.pair("Taken from", "\(backup.member), version \(backup.etcdVersion)"),
-            layout.pair("Confirmed by", backup.confirmedBy ?? "nobody"),
+            layout.pair("Confirmed by", backup.confirmedBy ?? "no other member"),
             layout.pair("Snapshot", Quantity(bytes: backup.snapshot.size).rounded),
             layout.pair("Stored", Quantity(bytes: backup.object.size).rounded),
-            layout.pair("Sealed with", backup.keyID.map { "key \($0)" } ?? "nothing"),
+            layout.pair("Encryption", backup.keyID.map { "key \($0)" } ?? "none"),
             layout.pair("Store", series.store.place),
         ]
-        let declared = backup.resource.map { layout.section("Declared as", $0.yaml) } ?? ""
+        let declared = backup.resource.map { layout.section("Cluster manifest", $0.yaml) } ?? ""
         Terminal.standardOutput.write(facts.joined() + declared)
     }
 }
@@ -232,25 +256,30 @@ struct BackupDescribe: ParsableCommand {
 struct BackupDelete: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete",
-        abstract: "Has a backup go. For a day it can be had back.",
+        abstract: "Delete a backup.",
         discussion: """
-            What is left of one that cannot be used goes at once.
+            Use --undo within 24 hours to recover it. An unusable backup is removed immediately \
+            and cannot be recovered. Deleting a backup that is missing from the backup store stops \
+            the operator from reporting it.
 
             EXAMPLES
+              # Delete a backup
               etcd-operator backup delete quickstart full-20261122-101500-1f2e3d4c
+
+              # Recover it
               etcd-operator backup delete quickstart full-20261122-101500-1f2e3d4c --undo
             """
     )
 
     @OptionGroup var choice: BackupChoice
 
-    @Flag(help: "Have it back.")
+    @Flag(help: "Recover a backup that was deleted within the last 24 hours.")
     var undo = false
 
     func validate() throws {
         guard undo, choice.backup == "latest" else { return }
         throw ValidationError(
-            "--undo needs the backup's name: the latest is another one by now"
+            "--undo requires a backup name, not latest; see `backup list --deleted`"
         )
     }
 
@@ -263,18 +292,18 @@ struct BackupDelete: ParsableCommand {
             }
             // While another backup is on its way this one may be missed, and is gone all the same.
             _ = try? isForgotten(choice.backup, isDiscarded: true)
-            Terminal.standardOutput.write("\(choice.backup) is gone\n")
+            Terminal.standardOutput.write("\(choice.backup) permanently deleted\n")
             return
         }
         if !undo, try isForgotten(choice.backup) {
-            Terminal.standardOutput.write("\(choice.backup) is missed no more\n")
+            Terminal.standardOutput.write("\(choice.backup) is no longer reported as missing\n")
             return
         }
         let backup = try choice.find(in: series)
         try storing { () throws(StoreError) in
             if undo { try series.restoreDeleted(backup) } else { try series.delete(backup) }
         }
-        let what = undo ? "is kept" : "goes a day from now; --undo takes that back"
+        let what = undo ? "recovered" : "deleted; use --undo within 24 hours to recover it"
         Terminal.standardOutput.write("\(backup.name) \(what)\n")
     }
 
@@ -290,7 +319,7 @@ struct BackupDelete: ParsableCommand {
 struct BackupPrepare: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "prepare",
-        abstract: "Fetches the snapshot that a restore begins with.",
+        abstract: "Fetch the snapshot for a restore (internal).",
         shouldDisplay: false
     )
 
@@ -303,7 +332,7 @@ struct BackupPrepare: AsyncParsableCommand {
 
     func run() async throws {
         guard var wanted = ClusterSpec.Restore(argument: restore) else {
-            throw ValidationError("--restore is not what the operator writes there")
+            throw ValidationError("invalid --restore value; this command is for internal use")
         }
         let root = try state.open()
         let name = namespace.name(cluster)
@@ -315,7 +344,7 @@ struct BackupPrepare: AsyncParsableCommand {
 struct BackupLook: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "look",
-        abstract: "Looks whether the store still has what it had.",
+        abstract: "Check the backup store for missing backups (internal).",
         shouldDisplay: false
     )
 
@@ -333,7 +362,7 @@ struct BackupLook: ParsableCommand {
 struct BackupFollow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "follow",
-        abstract: "Saves every change of a cluster as it happens.",
+        abstract: "Stream a cluster's changes to its delta log (internal).",
         shouldDisplay: false
     )
 

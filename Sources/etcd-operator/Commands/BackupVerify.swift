@@ -6,23 +6,31 @@ import Operator
 struct BackupVerify: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",
-        abstract: "Says whether a cluster could go back to a backup, or to any moment.",
+        abstract: "Verify that a backup or point in time can be restored.",
         discussion: """
-            Reads all that it takes from the store. With --restore also restores it into a member \
-            that serves nobody, compares HashKV and the number of keys, has it take a write, and \
-            tells how long that took; spec.backup.verify.schedule does the same now and then. A \
-            backup that is damaged counts no more, until it is found whole.
+            Reads and checks the full backup and any delta log segments that a restore would need. \
+            A damaged backup is no longer counted as usable until it passes verification again.
+
+            With --restore, also runs a restore drill: restores the data into a temporary member \
+            that serves no clients, compares its HashKV and key count, tests a write, and reports \
+            the time taken. The cluster is not changed. Set spec.backup.verify.schedule to run \
+            drills on a schedule.
 
             EXAMPLES
+              # Verify the latest backup
               etcd-operator backup verify quickstart latest
+
+              # Run a restore drill for a point in time
               etcd-operator backup verify quickstart 2026-11-22T10:15:00Z --restore
+
+              # Run a restore drill with only the spec file and the backup store
               etcd-operator backup verify quickstart latest --restore -f quickstart.yaml
             """
     )
 
     @OptionGroup var scope: BackupScope
     @Argument(help: momentHelp) var moment: PastSnapshot.Moment
-    @Flag(help: "Restore it as well.") var restore = false
+    @Flag(help: "Also run a restore drill.") var restore = false
 
     /// Any other moment too.
     @Flag(help: .hidden) var scheduled = false
@@ -45,14 +53,14 @@ struct BackupVerify: AsyncParsableCommand {
             let past = try scope.past(moment)
             try past.verify { line.show($0) }
             line.end()
-            Terminal.standardOutput.write("\(past.name) is whole\n")
+            Terminal.standardOutput.write("\(past.name) is intact\n")
             return
         }
         let outcome = scope.filename == nil ? try await here(line) : try await elsewhere(line)
         line.end()
         Terminal.standardOutput.write(
             """
-            revision \(outcome.revision) was restored within \(outcome.took.text): \
+            revision \(outcome.revision) restored in \(outcome.took.text): \
             \(outcome.keys) keys, HashKV \(outcome.hash)
 
             """

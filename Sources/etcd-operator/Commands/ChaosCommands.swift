@@ -5,10 +5,10 @@ import Operator
 struct ChaosCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "chaos",
-        abstract: "Causes faults in clusters that allow it, and measures how they get over them.",
+        abstract: "Inject faults into a cluster and measure how it heals.",
         discussion: """
-            For a game day: to see before an accident what the operator, the alarms and the people \
-            make of one.
+            Use these commands on game days to test how the operator, your alerts and your team \
+            respond to a failure.
             """,
         subcommands: [ChaosRun.self, ChaosScenarios.self]
     )
@@ -17,7 +17,10 @@ struct ChaosCommands: ParsableCommand {
 struct ChaosScenarios: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "scenarios",
-        abstract: "Lists the faults."
+        abstract: "List the fault scenarios.",
+        discussion: """
+            The column WRITES GO ON is "no" for the scenarios that require --allow-downtime.
+            """
     )
 
     func run() {
@@ -34,34 +37,42 @@ struct ChaosScenarios: ParsableCommand {
 struct ChaosRun: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run",
-        abstract: "Causes a fault, waits until it is healed, and says how long that took.",
+        abstract: "Inject a fault and measure the time until it is healed.",
         discussion: """
-            Only where metadata.annotations say `etcd-operator.dev/chaos: allowed`, an operator \
-            runs and all members serve; and only with --allow-downtime if nobody can write \
-            meanwhile. Data is never deleted: what a scenario takes away is in `lost-TIME` in the \
-            member's directory, and goes to the trash with that. Ends with 1 when the cluster is \
-            not well again within the time.
+            Requires a running operator and a cluster that is ready, is not paused, and has the \
+            annotation `etcd-operator.dev/chaos: allowed`. Scenarios that interrupt writes also \
+            require --allow-downtime. Scenarios that remove data are refused within an hour of a \
+            member replacement.
+
+            Data is never deleted: it is moved to lost-TIME in the member's directory, and later \
+            to the trash with that directory.
+
+            DETECTED is the time from the fault to the operator's first event or step for the \
+            affected members. HEALED is the time until all members are healthy. Exits with 1 if \
+            the cluster does not heal within --timeout.
 
             EXAMPLES
-              etcd-operator chaos scenarios
+              # Kill the leader five times
               etcd-operator chaos run --scenario kill-leader --cluster quickstart --rounds 5
+
+              # Test recovery from quorum loss
               etcd-operator chaos run --scenario lose-majority --cluster quickstart --allow-downtime
             """
     )
 
-    @Option(help: "What happens: see `chaos scenarios`.")
+    @Option(help: "The fault to inject; see `chaos scenarios`.")
     var scenario: ChaosScenario
 
-    @Option(help: "To whom it happens.", completion: .clusterNames)
+    @Option(help: "The target cluster.", completion: .clusterNames)
     var cluster: String
 
-    @Option(help: "How often, one after the other.")
+    @Option(help: "The number of times to inject the fault, waiting for healing each time.")
     var rounds = 1
 
-    @Option(help: "How long the cluster has to get over it, such as 90s or 10m.")
+    @Option(help: "How long to wait for healing in each round, such as 90s or 10m.")
     var timeout = "10m"
 
-    @Flag(help: "Also a scenario in which nobody can write for a while.")
+    @Flag(help: "Allow a scenario that interrupts writes.")
     var allowDowntime = false
 
     @OptionGroup var output: OutputOptions
@@ -80,13 +91,17 @@ struct ChaosRun: AsyncParsableCommand {
         let name = namespace.name(try ResourceKind.name(in: [cluster]))
         _ = try directory.resource(name)
         guard OperatorPresence(directory).processID != nil else {
-            throw CommandFailure(.unsafe, "no operator is running, and nobody would heal it")
+            throw CommandFailure(
+                .unsafe,
+                "no operator is running to heal \(name.argument)",
+                remedy: "start one with `etcd-operator run`"
+            )
         }
         guard allowDowntime || !scenario.interruptsService else {
             throw CommandFailure(
                 .unsafe,
-                "nobody could write to \(name.argument) for a while",
-                remedy: "say --allow-downtime if that is meant"
+                "scenario \(scenario.rawValue) interrupts writes to \(name.argument)",
+                remedy: "pass --allow-downtime to run it anyway"
             )
         }
         let game = try GameDay(directory, name)
@@ -103,7 +118,7 @@ struct ChaosRun: AsyncParsableCommand {
         guard reports.allSatisfy({ $0.report.healed != nil }) else {
             throw CommandFailure(
                 .failed,
-                "\(name.argument) is not well again after \(timeout)",
+                "\(name.argument) did not heal within \(timeout)",
                 remedy: "see `etcd-operator plan \(name.argument)`"
             )
         }

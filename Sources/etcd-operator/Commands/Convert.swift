@@ -5,28 +5,33 @@ import YAML
 
 struct Convert: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Turns clusters that were written for other operators into ours.",
+        abstract: "Convert EtcdCluster manifests from other etcd operators.",
         discussion: """
-            Reads EtcdClusters of etcd-io/etcd-operator (operator.etcd.io) and \
-            coreos/etcd-operator (etcd.database.coreos.com) and prints ours, without what is \
-            default anyway. Every field that has no counterpart is named with its place on the \
-            standard error. Nothing is started or changed. Ends with 1 when something in a file is \
-            wrong, and prints no cluster then.
+            Reads EtcdClusters written for etcd-io/etcd-operator (operator.etcd.io) or \
+            coreos/etcd-operator (etcd.database.coreos.com) and prints manifests for this \
+            operator, omitting default values. Each field that has no equivalent is reported on \
+            standard error with its location. Nothing is started or changed. If any input is \
+            invalid, prints no manifests and exits with 1.
 
             EXAMPLES
-              etcd-operator convert old.yaml >clusters/orders.yaml
+              # Convert a file
+              etcd-operator convert old.yaml >orders.yaml
+
+              # Convert a file, and run the members with an installed etcd
               etcd-operator convert old.yaml --binary /usr/bin/etcd
+
+              # Convert the clusters in a Kubernetes namespace
               kubectl get etcdclusters.operator.etcd.io -o yaml | etcd-operator convert -
             """
     )
 
-    @Argument(help: "Files and directories; - for the standard input.")
+    @Argument(help: "Files or directories to convert, or - for standard input.")
     var paths: [String]
 
     @Option(
         help: ArgumentHelp(
-            "The etcd program that runs the members, of the version that the file says.",
-            discussion: "Without it members are those of this package, which are etcd 3.5.",
+            "The etcd binary for the members. It must be the version in the manifest.",
+            discussion: "Default: the embedded engine, which implements etcd 3.5.",
             valueName: "path"
         )
     )
@@ -46,8 +51,8 @@ struct Convert: ParsableCommand {
                 isWrong = isWrong || conversion.cluster == nil
             }
         }
-        if isWrong { throw CommandFailure(.failed, "nothing is printed; correct the files first") }
-        if documents.isEmpty { throw CommandFailure(.notFound, "there is no cluster to convert") }
+        if isWrong { throw CommandFailure(.failed, "conversion failed; fix the errors above") }
+        if documents.isEmpty { throw CommandFailure(.notFound, "found no EtcdCluster to convert") }
         Terminal.standardOutput.write(documents.map(\.yaml).joined(separator: "---\n"))
     }
 
@@ -69,14 +74,14 @@ struct Convert: ParsableCommand {
     }
 
     private static func refusal(of tree: FieldTree) -> SpecProblem {
-        let kind = tree["kind"]?.kindDescription ?? "nothing"
-        let version = tree["apiVersion"]?.kindDescription ?? "nothing"
-        let known = Conversion.origins.keys.sorted().joined(separator: " and ")
+        let kind = tree["kind"]?.kindDescription ?? "(none)"
+        let version = tree["apiVersion"]?.kindDescription ?? "(none)"
+        let known = Conversion.origins.keys.sorted().joined(separator: " or ")
         return SpecProblem(
             severity: .warning,
             path: "",
             message:
-                "left out: expected an EtcdCluster of \(known), found kind \(kind) of \(version)",
+                "skipped: expected an EtcdCluster of \(known), found kind \(kind) of \(version)",
             mark: tree.mark
         )
     }

@@ -3,15 +3,20 @@ import ClusterAPI
 
 struct Crd: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Prints what makes a Kubernetes API server know EtcdCluster and EtcdBackup.",
+        abstract: "Print the CustomResourceDefinitions for Kubernetes.",
         discussion: """
-            CustomResourceDefinitions, made from the same tables as `validate` and \
-            `explain`, for Kubernetes 1.29 and later.
+            Prints the definitions of EtcdCluster and EtcdBackup for Kubernetes 1.29 and later. \
+            They are generated from the schema that `validate` and `explain` use.
 
             EXAMPLES
+              # Install both definitions
               etcd-operator crd | kubectl apply --server-side -f -
+
+              # Print one definition
               etcd-operator crd etcdbackup
-              etcd-operator crd ec -o json | jq .spec.versions[0].schema
+
+              # Print the OpenAPI schema of EtcdCluster
+              etcd-operator crd ec -o json | jq '.spec.versions[0].schema'
             """
     )
 
@@ -19,10 +24,10 @@ struct Crd: ParsableCommand {
         case yaml, json
     }
 
-    @Argument(help: "Only this kind.")
+    @Argument(help: "Print only this kind. Default: both kinds.")
     var kind: ResourceKind?
 
-    @Option(name: [.customShort("o"), .customLong("output")], help: "How to print it.")
+    @Option(name: [.customShort("o"), .customLong("output")], help: "Output format.")
     var format = Format.yaml
 
     func run() {

@@ -4,23 +4,28 @@ import Operator
 
 struct Delete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Stops a cluster for good and moves its data to the trash.",
+        abstract: "Delete a cluster and move its data to the trash.",
         discussion: """
-            The data stays in the state directory's trash/. A cluster that a spec file still \
-            declares is refused, since it would come up again, empty: remove it from the file \
-            first. Needs a running operator, which alone knows what is declared; where nothing is \
-            declared any more, `etcd-operator run` without files is one.
+            Stops the members and moves the cluster's files to trash/ in the state directory, \
+            where they stay until you remove them.
+
+            Remove the cluster from its spec file first. A cluster that is still declared is not \
+            deleted, because the operator would recreate it empty. Only a running operator can \
+            check this; if no spec files are left, start `etcd-operator run` without arguments.
+
+            If the deletion is recorded but cannot be carried out yet, the command says so and \
+            exits with 4; the operator completes it later.
 
             EXAMPLES
+              # Delete a cluster that is no longer declared
               etcd-operator delete quickstart
+
+              # Delete a cluster in another namespace
               etcd-operator delete etcdcluster orders -n shop
             """
     )
 
-    @Argument(
-        help: "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
-        completion: .clusterNames
-    )
+    @Argument(help: clusterHelp, completion: .clusterNames)
     var words: [String]
 
     @OptionGroup var namespace: NamespaceOptions
@@ -35,6 +40,6 @@ struct Delete: AsyncParsableCommand {
         let name = namespace.name(try ResourceKind.name(in: words))
         _ = try directory.resource(name)
         try await ControlClient(directory, waiting: Terminal.tellWaiting).delete(name)
-        print("\(name.argument) is deleted; its data is in \(directory.root)/trash")
+        print("\(name.argument) deleted; its data is in \(directory.root)/trash")
     }
 }

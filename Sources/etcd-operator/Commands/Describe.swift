@@ -4,15 +4,21 @@ import Operator
 
 struct Describe: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Shows everything that is known of a cluster.",
+        abstract: "Show the details of a cluster.",
         discussion: """
-            Conditions, members, what the operator will do next and why, the whole spec with its \
-            defaults, and the latest events. Works with and without a running operator. On a \
-            terminal, or with COLUMNS set, long messages are wrapped.
+            Shows the cluster's status, conditions, members, next step, backups, restores, spec \
+            with defaults, and recent events. Without a name, describes all clusters in the \
+            namespace. For a backup, use `etcd-operator backup describe`.
+
+            Does not need a running operator. Long messages are wrapped to the terminal width, or \
+            to COLUMNS if it is set.
 
             EXAMPLES
+              # Describe a cluster
               etcd-operator describe quickstart
-              etcd-operator describe ec/quickstart
+
+              # Describe all clusters in a namespace
+              etcd-operator describe etcdclusters -n shop
             """
     )
 
@@ -23,8 +29,8 @@ struct Describe: ParsableCommand {
     private func checkKind() throws {
         guard resource.wantedKind != .etcdCluster else { return }
         throw ValidationError(
-            "only clusters are described here; for a backup there is `etcd-operator backup "
-                + "describe CLUSTER NAME`, and `etcd-operator get etcdbackup NAME -o yaml`"
+            "describe supports only clusters; for a backup, use `etcd-operator backup "
+                + "describe CLUSTER NAME` or `etcd-operator get etcdbackup NAME -o yaml`"
         )
     }
 

@@ -5,23 +5,26 @@ import Planning
 
 struct Diff: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Shows where clusters are not as their specs say.",
+        abstract: "Show where clusters differ from their specs.",
         discussion: """
-            What a file says and was not accepted, members that are missing, superfluous or do not \
-            serve, and the flags with which each member runs although others are wanted by now. \
-            Nothing is printed where all is as it should be. `plan` says what is done about it.
+            Lists spec edits that have not been accepted, members that are missing, surplus or \
+            unhealthy, and member flags that differ from the desired configuration. Prints no \
+            table if there are no differences. Does not need a running operator. Use `plan` to see \
+            what the operator will do next.
 
             EXAMPLES
+              # Compare a cluster with its spec
               etcd-operator diff quickstart
-              etcd-operator diff -A --exit-code && echo "all as declared"
-              etcd-operator diff quickstart -o json
+
+              # Check all clusters in a script
+              etcd-operator diff -A --exit-code && echo "no differences"
             """
     )
 
     @OptionGroup var scope: ClusterScope
     @OptionGroup var output: OutputOptions
 
-    @Flag(help: "End with 1 when there is a difference.")
+    @Flag(help: "Exit with 1 if there are differences.")
     var exitCode = false
 
     @OptionGroup var state: StateOptions

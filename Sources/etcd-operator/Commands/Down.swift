@@ -4,14 +4,22 @@ import Operator
 
 struct Down: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Stops a cluster's members and keeps their data.",
+        abstract: "Stop a cluster's members and keep their data.",
         discussion: """
-            They stay down until `etcd-operator up`, whatever their spec says. With no operator \
-            running it does the work itself.
+            The members stay stopped, regardless of the spec, until you run `etcd-operator up`. If \
+            no operator is running, this command stops them itself.
+
+            If the request is recorded but cannot be carried out yet, the command says so and \
+            exits with 4; the operator completes it later.
 
             EXAMPLES
+              # Stop one cluster
               etcd-operator down quickstart
+
+              # Stop all clusters in a namespace
               etcd-operator down --all -n shop
+
+              # Stop all clusters
               etcd-operator down --all --all-namespaces
             """
     )
@@ -23,7 +31,7 @@ struct Down: AsyncParsableCommand {
         let directory = try state.open()
         try await selection.forEach(in: directory) { name in
             try await ControlClient(directory, waiting: Terminal.tellWaiting).down(name)
-            print("\(name.argument) is down; its data stays")
+            print("\(name.argument) is down; its data is kept")
         }
     }
 }

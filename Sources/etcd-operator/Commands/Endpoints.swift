@@ -3,19 +3,18 @@ import ClusterAPI
 
 struct Endpoints: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Prints a cluster's client URLs on one line, for --endpoints of etcdctl.",
+        abstract: "Print a cluster's client URLs.",
         discussion: """
-            Works with and without a running operator.
+            Prints the URLs on one line, separated by commas, as etcdctl's --endpoints expects. \
+            Does not need a running operator.
 
             EXAMPLES
-              ETCDCTL_API=3 etcdctl --endpoints=$(etcd-operator endpoints quickstart) get hello
+              # Read a key with etcdctl
+              etcdctl --endpoints=$(etcd-operator endpoints quickstart) get hello
             """
     )
 
-    @Argument(
-        help: "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
-        completion: .clusterNames
-    )
+    @Argument(help: clusterHelp, completion: .clusterNames)
     var words: [String]
 
     @OptionGroup var namespace: NamespaceOptions
@@ -39,8 +38,8 @@ extension EtcdCluster {
         if let endpoints = status?.endpoints, !endpoints.isEmpty { return endpoints }
         throw CommandFailure(
             .failed,
-            "\(name.argument) has no endpoints yet: it is \(status?.phase ?? "Pending")",
-            remedy: "`etcd-operator plan \(name.argument)` says why"
+            "\(name.argument) has no endpoints yet: its phase is \(status?.phase ?? "Pending")",
+            remedy: "run `etcd-operator plan \(name.argument)` to see why"
         )
     }
 }

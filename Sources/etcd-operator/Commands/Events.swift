@@ -4,25 +4,30 @@ import Operator
 
 struct Events: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Lists what happened to clusters, oldest first.",
+        abstract: "List cluster events, oldest first.",
         discussion: """
-            Works with and without a running operator. With --watch it goes on with each event as \
-            it comes, until Ctrl-C; what repeats is then told again, with how often it was so. \
-            From the 16th time on that is written down only when the number has doubled: it may go \
-            on though its time is old.
+            Does not need a running operator.
+
+            A repeated event is listed once with its count; --watch prints it again when the count \
+            is updated. After 16 repeats the count is recorded only each time it doubles, so an \
+            event with an old time may still be occurring.
 
             EXAMPLES
+              # List the events of all clusters in the namespace
               etcd-operator events
+
+              # Watch one cluster's events
               etcd-operator events quickstart --watch
+
+              # List the last hour's warnings in all namespaces
               etcd-operator events -A --types=Warning --since 1h
-              etcd-operator events quickstart -o json
             """
     )
 
     @OptionGroup var scope: ClusterScope
 
     @Option(
-        help: ArgumentHelp("Only these: Normal, Warning, or both with a comma.", valueName: "types")
+        help: ArgumentHelp("Event types to show, separated by commas.", valueName: "types")
     )
     var types = EventTypes.all
 
@@ -40,7 +45,7 @@ struct Events: AsyncParsableCommand {
             try names(in: directory).flatMap { try directory.cluster($0).events() }
         ).filter { isWanted($0, start) }
         if events.isEmpty, output.format.isTable {
-            Terminal.standardError.write("No such events in \(directory.root)\n")
+            Terminal.standardError.write("No matching events in \(directory.root)\n")
             return
         }
         Terminal.standardOutput.write(output.format.text(of: events, asList: true))

@@ -5,32 +5,37 @@ import Operator
 
 struct Exec: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Runs a program, such as etcdctl, with a cluster's endpoints in its environment.",
+        abstract: "Run a command, such as etcdctl, against a cluster.",
         discussion: """
-            ETCDCTL_ENDPOINTS holds the client URLs and ETCDCTL_API is 3. The program takes the \
-            place of this one, so signals, terminal and exit code are its own. Works with and \
-            without a running operator.
+            Sets ETCDCTL_ENDPOINTS to the cluster's client URLs and ETCDCTL_API to 3, then \
+            replaces this process with the command, so the terminal, signals and exit code are the \
+            command's own. Does not need a running operator.
 
-            Where spec.auth.credentialsFile names a user of a real etcd, ETCDCTL_USER holds that \
-            one, unless you have set it. What the program's arguments say themselves with \
-            --endpoints or --user is not in the environment, since etcdctl refuses both together.
+            If the cluster runs real etcd and has spec.auth.credentialsFile, also sets \
+            ETCDCTL_USER, unless it is already set.
+
+            If the command's arguments include --endpoints or --user, the matching variable is \
+            unset, because etcdctl rejects having both. Flags inside a quoted shell script are not \
+            detected.
 
             EXAMPLES
+              # Write a key
               etcd-operator exec quickstart -- etcdctl put hello world
+
+              # Show the status of each member
               etcd-operator exec quickstart -- etcdctl endpoint status -w table
-              etcd-operator exec orders -n shop -- sh -c 'etcdctl get "" --prefix | wc -l'
+
+              # Run a shell pipeline
+              etcd-operator exec quickstart -- sh -c 'etcdctl get "" --prefix | wc -l'
             """
     )
 
-    @Argument(
-        help: "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME. Default: the only one.",
-        completion: .clusterNames
-    )
+    @Argument(help: optionalClusterHelp, completion: .clusterNames)
     var words: [String] = []
 
     @Argument(
         parsing: .postTerminator,
-        help: ArgumentHelp("The program and its arguments, after --.", valueName: "program")
+        help: ArgumentHelp("The command and its arguments, after --.", valueName: "command")
     )
     var program: [String] = []
 
@@ -40,7 +45,7 @@ struct Exec: ParsableCommand {
     func validate() throws {
         guard let first = program.first, !first.isEmpty else {
             throw ValidationError(
-                "expected -- and a program, as in: exec NAME -- etcdctl get hello"
+                "expected -- and a command, as in: exec NAME -- etcdctl get hello"
             )
         }
         if !words.isEmpty { _ = try ResourceKind.name(in: words) }
@@ -78,7 +83,7 @@ struct Exec: ParsableCommand {
             program[0] == "etcdctl" ? "install it (Debian: etcd-client) or give its path" : ""
         throw CommandFailure(
             failure == ENOENT ? .notFound : .failed,
-            "\(program[0]) cannot be executed: \(reason)",
+            "cannot execute \(program[0]): \(reason)",
             remedy: remedy
         )
     }

@@ -3,24 +3,29 @@ import ClusterAPI
 
 struct Explain: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Says what a field of a resource means, what it takes and its default.",
+        abstract: "Show the documentation of a resource or field.",
         discussion: """
-            Without a field: the resource as a whole. The name of the resource may be left out.
+            Shows a field's type, default, allowed values and rules, and how an edit is applied. \
+            The resource name may be omitted from the path; it defaults to etcdcluster.
 
             EXAMPLES
+              # Show the top-level fields of a resource
               etcd-operator explain etcdcluster
+              etcd-operator explain etcdbackup
+
+              # Explain a field
               etcd-operator explain etcdcluster.spec.healing
               etcd-operator explain spec.settings.electionTimeout
+
+              # List all spec fields
               etcd-operator explain ec.spec --recursive
-              etcd-operator explain ec.status.conditions
-              etcd-operator explain etcdbackup
             """
     )
 
-    @Argument(help: "The field, such as etcdcluster.spec.storage.")
+    @Argument(help: "The field path, such as etcdcluster.spec.storage.")
     var field: String?
 
-    @Flag(help: "Also the fields of fields, by name and type only.")
+    @Flag(help: "List all nested fields, without their descriptions.")
     var recursive = false
 
     func run() throws {
@@ -40,7 +45,7 @@ struct Explain: ParsableCommand {
             let near = Suggestion.nearest(to: "\(path)", among: known)
             throw CommandFailure(
                 .notFound,
-                "there is no field \(path)",
+                "field \(path) does not exist",
                 remedy: near.map { "did you mean \($0)?" }
                     ?? "`etcd-operator explain --recursive` lists all fields"
             )

@@ -4,22 +4,27 @@ import Operator
 
 struct Get: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Lists clusters, or the backups that files ask for, or shows one.",
+        abstract: "List EtcdCluster or EtcdBackup resources.",
         discussion: """
-            Reads the state directory, so it works with and without a running operator.
+            Reads the state directory, so it does not need a running operator. `get etcdbackups` \
+            lists only the EtcdBackup resources declared in spec files; `etcd-operator backup \
+            list` lists all backups in the backup store.
 
-            With --watch it goes on until Ctrl-C: a row is printed again when something in it has \
-            changed, and with -o json or yaml the whole resource when anything has. A cluster that \
-            was deleted is printed a last time, as Deleted.
-
-            All backups of a cluster are listed by `etcd-operator backup list`.
+            With --watch, a row is printed again whenever it changes; with -o json or -o yaml, the \
+            whole resource is. A deleted cluster is printed one last time with the phase Deleted. \
+            Very brief states may be missed; `events` and `journal` keep the history.
 
             EXAMPLES
+              # List the clusters in the default namespace
               etcd-operator get etcdclusters
-              etcd-operator get ec quickstart -o yaml
+
+              # List all clusters, with more columns
               etcd-operator get etcdclusters -A -o wide
-              etcd-operator get etcdbackups
-              etcd-operator get ec --watch
+
+              # Print one cluster as YAML
+              etcd-operator get ec quickstart -o yaml
+
+              # Print a cluster's phase on every update
               etcd-operator get ec quickstart --watch-only -o json | jq .status.phase
             """
     )
@@ -29,17 +34,17 @@ struct Get: AsyncParsableCommand {
     @OptionGroup var namespace: NamespaceOptions
     @OptionGroup var state: StateOptions
 
-    @Flag(name: [.customShort("A"), .long], help: "Those of all namespaces.")
+    @Flag(name: [.customShort("A"), .long], help: "List resources in all namespaces.")
     var allNamespaces = false
 
     @OptionGroup var watching: WatchOptions
 
-    @Flag(help: "As --watch, without what there is at the beginning.")
+    @Flag(help: "Like --watch, but do not print the current state first.")
     var watchOnly = false
 
     func validate() throws {
         if allNamespaces, resource.wanted != nil {
-            throw ValidationError("--all-namespaces is for lists; give the namespace with -n")
+            throw ValidationError("--all-namespaces cannot be used with a name; use -n instead")
         }
     }
 
@@ -114,9 +119,9 @@ struct Get: AsyncParsableCommand {
 
     private func tellNone<Kind: ListedResource>(_ kind: Kind.Type, in directory: StateDirectory) {
         let place = allNamespaces ? "" : "namespace \(namespace.namespace) of "
-        let what = kind == EtcdCluster.self ? "No clusters" : "No file asks for a backup"
+        let what = kind == EtcdCluster.self ? "No clusters" : "No EtcdBackup resources"
         let others = (try? directory.clusters())?.count ?? 0
-        let hint = allNamespaces || others == 0 ? "" : "; -A shows those of other namespaces"
+        let hint = allNamespaces || others == 0 ? "" : "; use -A to list all namespaces"
         Terminal.standardError.write("\(what) in \(place)\(directory.root)\(hint)\n")
     }
 

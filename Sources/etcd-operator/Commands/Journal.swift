@@ -4,24 +4,31 @@ import Operator
 
 struct Journal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Lists what the operator changed about a cluster, with cause and result.",
+        abstract: "List the changes that the operator made to a cluster.",
         discussion: """
-            One line for each change, oldest first: the step, `done` or what went wrong, and why \
-            it was taken; -o wide adds what it changed, before and after. What fails again in the \
-            same way has one line for all its tries. Works with and without a \
-            running operator. With --watch it goes on until Ctrl-C.
+            Prints one line for each step, oldest first, with its result (`done`, `begun` or the \
+            error) and its reason. -o wide adds the state before and after the step. Repeated \
+            identical failures share one line. Does not need a running operator.
+
+            In scripts, use -o json and match on the stable fields `kind` (the type of step, such \
+            as AddLearner) and `target` (the member's name; its ID for RemoveMember; \
+            comma-separated names for StopMembers). Steps on the whole cluster have no `target`, \
+            and lines written by older releases have neither field. The wording of `step` and \
+            `reason` may change.
 
             EXAMPLES
+              # List all changes
               etcd-operator journal quickstart
+
+              # List the last hour's changes, with the state before and after
               etcd-operator journal quickstart -o wide --since 1h
-              etcd-operator journal quickstart --watch -o json
+
+              # Watch the kind and target of each step
+              etcd-operator journal quickstart --watch -o json | jq -c '{kind, target}'
             """
     )
 
-    @Argument(
-        help: "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME. Default: the only one.",
-        completion: .clusterNames
-    )
+    @Argument(help: optionalClusterHelp, completion: .clusterNames)
     var words: [String] = []
 
     @OptionGroup var since: SinceOption
@@ -43,7 +50,7 @@ struct Journal: AsyncParsableCommand {
         guard watching.watch else {
             let lines = try lines(from: &follower, of: name, start)
             if lines.isEmpty, output.format.isTable {
-                Terminal.standardError.write("Nothing was changed about \(name.argument)\n")
+                Terminal.standardError.write("No journal entries for \(name.argument)\n")
                 return
             }
             Terminal.standardOutput.write(output.format.text(of: lines, asList: true))

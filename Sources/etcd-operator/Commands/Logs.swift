@@ -4,20 +4,27 @@ import Operator
 
 struct Logs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Prints the log of a member, or of all members of a cluster.",
+        abstract: "Print the logs of a member or of a whole cluster.",
         discussion: """
-            What is printed is the log of the present run, or of the last one; with --since that \
-            of all runs since then. With a cluster's \
-            name the lines of all its members come by time, each with its member before it. With \
-            --follow it goes on until Ctrl-C, over restarts of members and cuts of the file. \
-            Needs no running operator. For --since, a line that says no time belongs to the one \
-            before it.
+            Prints the log of the member's current run, or of its last run if it is stopped. For a \
+            cluster, merges the logs of all members by time and prefixes each line with the \
+            member's name. Does not need a running operator.
+
+            --since also searches earlier runs. It uses each line's own timestamp; a line without \
+            one, such as a stack trace, belongs to the line before it.
 
             EXAMPLES
+              # Print one member's log
               etcd-operator logs quickstart-0
+
+              # Follow all members, starting with the last 20 lines of each
               etcd-operator logs quickstart --follow --tail 20
-              etcd-operator logs orders/orders-2 -n shop --since 10m
-              etcd-operator logs quickstart-1 --previous | tail
+
+              # Print the last ten minutes of one member's log
+              etcd-operator logs quickstart/quickstart-2 --since 10m
+
+              # See why a member last exited
+              etcd-operator logs quickstart-1 --previous --tail 20
             """
     )
 
@@ -27,12 +34,18 @@ struct Logs: AsyncParsableCommand {
     )
     var name: String
 
-    @Flag(name: .shortAndLong, help: "Then go on with what is new, until Ctrl-C.")
+    @Flag(
+        name: .shortAndLong,
+        help: "Stream new lines until interrupted, across member restarts and log rotation."
+    )
     var follow = false
 
     @Option(
         parsing: .unconditional,
-        help: ArgumentHelp("Only the last lines, of each member; -1: all.", valueName: "lines")
+        help: ArgumentHelp(
+            "Print only this many recent lines of each member; -1 prints all.",
+            valueName: "lines"
+        )
     )
     var tail: Int?
 
@@ -40,7 +53,10 @@ struct Logs: AsyncParsableCommand {
 
     @Flag(
         name: .shortAndLong,
-        help: "The file before: of the run before, or what was cut off when the log grew too long."
+        help: """
+            Print the previous log file: the previous run, or the earlier part of this run if its \
+            log was rotated at 16 MiB.
+            """
     )
     var previous = false
 
@@ -49,10 +65,10 @@ struct Logs: AsyncParsableCommand {
 
     func validate() throws {
         if let tail, tail < -1 {
-            throw ValidationError("--tail: expected a number from 0, or -1 for all lines")
+            throw ValidationError("--tail: expected 0 or more, or -1 for all lines")
         }
         if follow, previous {
-            throw ValidationError("--previous has ended: --follow is for others")
+            throw ValidationError("--follow and --previous cannot be used together")
         }
     }
 
@@ -91,7 +107,7 @@ struct Logs: AsyncParsableCommand {
         guard let member = selection.member else { return }
         let path = cluster.member(member).log + (previous ? ".1" : "")
         guard realPath(path) == nil else { return }
-        let what = previous ? "\(member) has no earlier log" : "\(member) has no log"
-        throw CommandFailure(.notFound, what, remedy: "it would be \(path)")
+        let what = previous ? "\(member) has no previous log" : "\(member) has no log"
+        throw CommandFailure(.notFound, what, remedy: "\(path) does not exist")
     }
 }

@@ -4,13 +4,17 @@ import Operator
 
 struct Metrics: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Prints numbers about all clusters, as Prometheus reads them.",
+        abstract: "Print Prometheus metrics for all clusters.",
         discussion: """
-            The same that `run --metrics-address HOST:PORT` serves. Works with and without a \
-            running operator, and so with the textfile collector of Prometheus' node exporter too.
+            Prints the metrics that `run --metrics-address HOST:PORT` serves at /metrics. Does not \
+            need a running operator, so the output can also feed the node exporter's textfile \
+            collector.
 
             EXAMPLES
+              # Print all metrics
               etcd-operator metrics
+
+              # Check the backup lag
               etcd-operator metrics | grep backup_lag
             """
     )

@@ -21,8 +21,8 @@ extension BackupScope {
             guard filename == nil else {
                 throw CommandFailure(
                     .usage,
-                    "now is what the members hold, and --filename tells only where backups are",
-                    remedy: "leave --filename out, or name another moment, such as latest"
+                    "`now` reads from the running cluster and cannot be used with --filename",
+                    remedy: "omit --filename, or use another point in time, such as latest"
                 )
             }
             let directory = try state.open()
@@ -40,15 +40,17 @@ extension ClusterSnapshot.Moment: ExpressibleByArgument {
     package init?(argument: String) { self.init(argument) }
 }
 
-let momentHelp: ArgumentHelp = """
-    latest, a backup's name, or with spec.backup.continuous a revision, a time, or NAME+N: N \
-    revisions after a backup.
+let momentHelp = ArgumentHelp(
     """
+    A backup name, or latest. With spec.backup.continuous, also a revision, an RFC 3339 time, or \
+    NAME+N (N revisions after backup NAME).
+    """,
+    valueName: "point-in-time"
+)
 
-private let viewHelp: ArgumentHelp = """
-    now, latest, a backup's name, or with spec.backup.continuous a revision, a time, or NAME+N: N \
-    revisions after a backup.
-    """
+private func viewHelp(_ valueName: String) -> ArgumentHelp {
+    ArgumentHelp("\(momentHelp.abstract) Use now for the running cluster.", valueName: valueName)
+}
 
 /// What a program that is interrupted in the middle of something has to say; nil: nothing.
 let lastWord = Mutex<String?>(nil)
@@ -77,7 +79,7 @@ private func show(_ output: any DiskFile) throws {
         let piece = try output.read(at: offset, count: 1 << 20)
         if piece.isEmpty { return }
         guard Terminal.standardOutput.write(bytes: piece) else {
-            throw CommandFailure(.failed, "the output cannot be written to its end")
+            throw CommandFailure(.failed, "cannot write to standard output")
         }
         offset += Int64(piece.count)
     }
@@ -105,18 +107,25 @@ func withFolder<Result>(
 struct BackupExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
-        abstract: "Writes what a cluster held as the snapshot file that etcd's programs read.",
+        abstract: "Export a backup or point in time as an etcd snapshot file.",
         discussion: """
+            The file has the format that `etcdctl snapshot save` writes, and is not encrypted.
+
             EXAMPLES
+              # Export the latest backup and restore it with etcd's own tools
               etcd-operator backup export quickstart latest quickstart.db
-              etcd-operator backup export quickstart 2026-11-22T10:15:00Z before.db
-              etcd-operator backup export quickstart now now.db
               etcdutl snapshot restore quickstart.db --data-dir restored
+
+              # Export a point in time
+              etcd-operator backup export quickstart 2026-11-22T10:15:00Z before.db
+
+              # Take a snapshot of the running cluster
+              etcd-operator backup export quickstart now now.db
             """
     )
 
     @OptionGroup var scope: BackupScope
-    @Argument(help: viewHelp) var moment: ClusterSnapshot.Moment
+    @Argument(help: viewHelp("point-in-time")) var moment: ClusterSnapshot.Moment
     @Argument(help: "The file to write, which must not exist.", completion: .file())
     var file: String
 
@@ -124,7 +133,7 @@ struct BackupExport: AsyncParsableCommand {
         let path = absolutePath(file)
         let work = PastSnapshot.workPath(of: path)
         for taken in [path, work] where try FileDisk().status(taken) != nil {
-            throw CommandFailure(.failed, "\(taken) is there already", remedy: "name another file")
+            throw CommandFailure(.failed, "\(taken) already exists", remedy: "choose another file")
         }
         let snapshot = try scope.snapshot(moment)
         let line = StatusLine()
@@ -132,25 +141,32 @@ struct BackupExport: AsyncParsableCommand {
         removeWhenInterrupted([path, work])
         try await snapshot.write(to: path) { line.show($0) }
         line.end()
-        Terminal.standardOutput.write("\(file) holds \(snapshot.name)\n")
+        Terminal.standardOutput.write("exported \(snapshot.name) to \(file)\n")
     }
 }
 
 struct BackupCat: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cat",
-        abstract: "Prints the value that a key had, without restoring anything.",
+        abstract: "Print a key's value from a backup or point in time.",
         discussion: """
+            Nothing is restored, and the cluster is not changed.
+
             EXAMPLES
+              # Print a value from the latest backup
               etcd-operator backup cat quickstart latest /registry/pods/default/web
+
+              # Print the value that a key had at a point in time
               etcd-operator backup cat quickstart 2026-11-22T10:15:00Z settings
+
+              # Print its value 12 revisions after a backup
               etcd-operator backup cat quickstart full-20261122-101500-1f2e3d4c+12 settings
             """
     )
 
     @OptionGroup var scope: BackupScope
-    @Argument(help: viewHelp) var moment: ClusterSnapshot.Moment
-    @Argument(help: "The key.") var key: String
+    @Argument(help: viewHelp("point-in-time")) var moment: ClusterSnapshot.Moment
+    @Argument(help: "The key to read.") var key: String
 
     func run() async throws {
         let snapshot = try scope.snapshot(moment)
@@ -167,12 +183,19 @@ struct BackupCat: AsyncParsableCommand {
 struct BackupDiff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "diff",
-        abstract: "Prints the keys that came (+), went (-) or changed (~) between two moments.",
+        abstract: "List the keys that differ between two points in time.",
         discussion: """
+            Prints one line for each key that was added (+), removed (-) or changed (~).
+
             EXAMPLES
+              # Show what has changed since a point in time
               etcd-operator backup diff quickstart 2026-11-22T10:15:00Z now
+
+              # Compare a backup with the latest one
               etcd-operator backup diff quickstart full-20261122-101500-1f2e3d4c latest
-              etcd-operator backup diff quickstart 1200 1300 --prefix /registry/pods/ -o json
+
+              # Compare two revisions under one prefix, as JSON
+              etcd-operator backup diff quickstart 1200 1300 --prefix /app/ -o json
             """
     )
 
@@ -181,10 +204,11 @@ struct BackupDiff: AsyncParsableCommand {
     }
 
     @OptionGroup var scope: BackupScope
-    @Argument(help: viewHelp) var from: ClusterSnapshot.Moment
-    @Argument(help: "The later one, likewise.") var to: ClusterSnapshot.Moment
-    @Option(help: "Only keys that begin with this.") var prefix = ""
-    @Option(name: [.customShort("o"), .customLong("output")], help: "How to print it.")
+    @Argument(help: viewHelp("from")) var from: ClusterSnapshot.Moment
+    @Argument(help: "The later point in time, in any form that <from> accepts.")
+    var to: ClusterSnapshot.Moment
+    @Option(help: "Only compare keys with this prefix.") var prefix = ""
+    @Option(name: [.customShort("o"), .customLong("output")], help: "Output format.")
     var format = Format.text
 
     func run() async throws {

@@ -5,22 +5,28 @@ import Planning
 
 struct Plan: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Says what the operator does next about clusters, and why not sooner.",
+        abstract: "Show the operator's next step, or preview a spec edit.",
         discussion: """
-            The next step and its reason, what it waits for, what blocks it, the conditions that \
-            are not as they should be and the members that do not serve. Works with and without a \
-            running operator; without, it is what the last one meant to do. With --watch it is \
-            said again whenever it changes, until Ctrl-C.
+            Shows the next step and its reason, what the operator is waiting for or blocked by, \
+            abnormal conditions, and unhealthy members. If no operator is running, shows the last \
+            recorded plan. --watch prints the plan again whenever it changes.
 
-            With --filename it says instead what a file would change, without touching anything: \
-            each field with how an edit of it arrives, what is refused and why (then it ends with \
-            4), and every step that the operator would take, in order and with its time.
+            With --filename, previews a spec file without applying it: each changed field, how the \
+            change is applied, and the steps that the operator would take, in order. The times \
+            assume that every step succeeds immediately; starting members and copying data take \
+            extra time. Exits with 4 if the edit would be refused.
 
             EXAMPLES
+              # Show the next step for a cluster
               etcd-operator plan quickstart
+
+              # Preview an edited spec file
               etcd-operator plan -f edited.yaml
-              etcd-operator plan ec/quickstart --watch
+
+              # Show one row for each cluster in all namespaces
               etcd-operator plan -A -o table
+
+              # Show what blocks the next step
               etcd-operator plan quickstart -o json | jq .plan.blockedBy
             """
     )
@@ -29,14 +35,14 @@ struct Plan: AsyncParsableCommand {
 
     @Option(
         name: [.customShort("o"), .customLong("output")],
-        help: "How to print it; in words without this."
+        help: "Output format. Default: a text report."
     )
     var format: OutputFormat?
 
     @Option(
         name: .shortAndLong,
         help: ArgumentHelp(
-            "Say what this file would change; - for the standard input.",
+            "Preview the changes in this spec file, or - for standard input.",
             valueName: "file"
         ),
         completion: .file()
@@ -48,7 +54,7 @@ struct Plan: AsyncParsableCommand {
 
     func validate() throws {
         if filename != nil, watching.watch {
-            throw ValidationError("--watch is for what the operator does, not for a file")
+            throw ValidationError("--watch and --filename cannot be used together")
         }
     }
 
@@ -58,7 +64,7 @@ struct Plan: AsyncParsableCommand {
         guard !watching.watch else { return try await watch(directory) }
         let reports = try reports(in: directory)
         if reports.isEmpty, format?.isTable ?? true {
-            Terminal.standardError.write("No such clusters in \(directory.root)\n")
+            Terminal.standardError.write("No matching clusters in \(directory.root)\n")
             return
         }
         let text =
@@ -81,7 +87,7 @@ struct Plan: AsyncParsableCommand {
             try scope.words.isEmpty || scope.contains($0.name)
         }
         if wanted.isEmpty {
-            throw CommandFailure(.notFound, "\(path): it declares no such cluster")
+            throw CommandFailure(.notFound, "\(path) declares no matching cluster")
         }
         let preview = try Preview(directory)
         var reports: [ForecastReport] = []
@@ -100,7 +106,7 @@ struct Plan: AsyncParsableCommand {
         guard let first = refused.first else { return }
         throw CommandFailure(
             .unsafe,
-            "\(first.wanted.name.argument) would stay as it is; correct \(path)"
+            "the edit to \(first.wanted.name.argument) would be refused; fix \(path)"
         )
     }
 

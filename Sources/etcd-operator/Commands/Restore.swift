@@ -8,76 +8,94 @@ import Synchronization
 
 struct Restore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Puts a cluster back to a backup, by spec.restore in the file that declares it.",
+        abstract: "Restore a cluster from a backup, point in time or snapshot.",
         discussion: """
-            The operator fetches the backup while the members serve on, stops them all, saves what \
-            they hold, and goes on from the backup under a new cluster id. Revisions are raised \
-            above all that clients have seen. --undo goes back to what was saved.
+            Sets spec.restore in the cluster's spec file and returns; the operator performs the \
+            restore. If no operator is running, the restore begins when one starts.
 
-            With --only-prefix the cluster serves on, and keys that begin so are written anew, or \
-            removed where they were not there. What somebody writes meanwhile stays, and so does \
-            what has a lease. No file is edited, and --undo does not take it back.
+            The operator fetches the backup while the cluster keeps serving. It then stops all \
+            members, saves their current data, and starts the cluster from the backup with a new \
+            cluster ID. The revision is raised above any that clients have seen. --undo restores \
+            the saved data.
 
-            With --plan nothing is changed, and it says what would happen.
+            With --only-prefix, this command instead restores the keys under one prefix as \
+            ordinary writes to the running cluster, and deletes those that did not exist at that \
+            point in time. Keys that have a lease or are written during the restore are skipped. \
+            No spec file is edited, and --undo cannot revert it.
 
             EXAMPLES
+              # Preview a restore of the latest backup, then run it
               etcd-operator restore quickstart --plan
               etcd-operator restore quickstart
+
+              # Restore a specific backup
               etcd-operator restore quickstart --to full-20261122-101500-1f2e3d4c
-              etcd-operator restore quickstart --to full-20261122-101500-1f2e3d4c+12
-              etcd-operator restore quickstart --time 2026-11-22T10:15:00Z --plan
+
+              # Restore to a point in time or a revision
+              etcd-operator restore quickstart --time 2026-11-22T10:15:00Z
               etcd-operator restore quickstart --revision 123456
-              etcd-operator restore quickstart --only-prefix /app/ --time 2026-11-22T10:15:00Z
+
+              # Restore one prefix without downtime
+              etcd-operator restore quickstart --only-prefix /app/ --revision 123456
+
+              # Restore an etcd snapshot file
               etcd-operator restore quickstart --from-file before.db
               etcd-operator restore quickstart --from-url https://example.com/before.db
+
+              # Undo the last restore
               etcd-operator restore quickstart --undo
             """
     )
 
     @Option(
         help: """
-            A backup's name as `backup list` shows it; NAME+N: N revisions after it, where \
-            spec.backup.continuous was enabled; latest: all that is saved.
+            A backup name from `backup list`, or latest for the most recent saved state. With \
+            spec.backup.continuous, also NAME+N (N revisions after backup NAME).
             """
     )
     var to = "latest"
 
     @Option(
-        help: "A moment to go back to, where spec.backup.continuous was enabled.",
+        help: "Restore to this RFC 3339 time. Requires spec.backup.continuous at that time.",
         transform: moment
     )
     var time: Timestamp?
 
-    @Option(help: "A revision to go back to, likewise.")
+    @Option(help: "Restore to this revision. Requires spec.backup.continuous at that revision.")
     var revision: Int64?
 
     @Option(
-        help: "A snapshot file instead, or the directory of a member that does not run.",
+        help: "Restore from a snapshot file, or from the directory of a stopped member.",
         completion: .file()
     )
     var fromFile: String?
 
-    @Option(help: "A snapshot file on a web server instead.")
+    @Option(help: "Restore from the snapshot file at this URL.")
     var fromUrl: String?
 
-    @Option(help: "Go back with only the keys that begin with this; the cluster serves on.")
+    @Option(
+        help: """
+            Restore only the keys with this prefix, without downtime. Requires --time, --revision, \
+            or --to with a backup name.
+            """
+    )
     var onlyPrefix: String?
 
-    @Flag(help: "Go back to what there was before the last restore.")
+    @Flag(help: "Restore the data that the last restore replaced.")
     var undo = false
 
     @Flag(
         help: """
-            Go back to a moment though users or roles were changed since the backup before it, and \
-            take those of that backup.
+            Allow a point-in-time restore even if users or roles changed after the preceding full \
+            backup. Users and roles are restored as of that backup.
             """
     )
     var allowOldUsers = false
 
-    @Option(help: "A name for this restore; the time without it.")
+    @Option(help: "A unique ID for this restore. Default: generated from the current time.")
     var id: String?
 
-    @Flag(help: "Say what would happen, and change nothing.")
+    @Flag(help: "Show what the restore would do, without changing anything.")
     var plan = false
 
     @OptionGroup var file: SpecFileEdit
@@ -90,31 +108,39 @@ struct Restore: AsyncParsableCommand {
     func validate() throws {
         if time != nil || revision != nil {
             guard time == nil || revision == nil, fromFile == nil, fromUrl == nil, !undo else {
-                throw ValidationError("--time and --revision go with --to, and exclude each other")
+                throw ValidationError(
+                    "--time and --revision cannot be used with each other, or with --from-file, "
+                        + "--from-url or --undo"
+                )
             }
             guard goal.distance == nil else {
-                throw ValidationError("--to \(to) names a revision, so there is no other")
+                throw ValidationError(
+                    "--to \(to) already selects a revision; omit --time and --revision"
+                )
             }
         }
         if let onlyPrefix { try validate(onlyPrefix) }
         let sources = [fromFile != nil, fromUrl != nil, undo, to != "latest"].count { $0 }
         guard sources > 1 else { return }
-        throw ValidationError("--to, --from-file, --from-url and --undo exclude each other")
+        throw ValidationError("--to, --from-file, --from-url and --undo are mutually exclusive")
     }
 
     private func validate(_ prefix: String) throws {
         // As where a variable of a script is not set.
         guard !prefix.isEmpty else {
-            throw ValidationError("--only-prefix is empty; without it all keys go back")
+            throw ValidationError("--only-prefix must not be empty; omit it to restore all keys")
         }
         guard fromFile == nil, fromUrl == nil, !undo, id == nil, !file.dryRun, file.filename == nil
         else {
-            throw ValidationError("--only-prefix goes with --to, --time, --revision and --plan")
+            throw ValidationError(
+                "--only-prefix cannot be used with --from-file, --from-url, --undo, --id, "
+                    + "--dry-run or --filename; use --plan to preview it"
+            )
         }
         // With spec.backup.continuous the latest is a moment ago, and has the accident too.
         guard time != nil || revision != nil || to != "latest" else {
             throw ValidationError(
-                "--only-prefix needs a moment: --time, --revision, or --to with a backup's name"
+                "--only-prefix requires --time, --revision, or --to with a backup name"
             )
         }
     }
@@ -139,8 +165,8 @@ struct Restore: AsyncParsableCommand {
         if try directory.record()?.hasRestored(goal.wanted.id) == true {
             throw CommandFailure(
                 .unsafe,
-                "restore \(goal.wanted.id) was carried out already, and none is a second time",
-                remedy: "give another --id"
+                "restore \(goal.wanted.id) has already been performed",
+                remedy: "use a different --id"
             )
         }
         if let fromFile {
@@ -155,7 +181,7 @@ struct Restore: AsyncParsableCommand {
         let wanted = found?.wanted ?? goal.wanted
         if plan { return try await explain(wanted, found, directory) }
         try file.set(.restore(wanted)) { _ in
-            "told to go back to \(place(wanted))"
+            "set to restore from \(place(wanted))"
         }
     }
 
@@ -171,12 +197,12 @@ struct Restore: AsyncParsableCommand {
         in directory: ClusterDirectory
     ) throws {
         guard let last = try directory.record()?.restores?.last else {
-            throw CommandFailure(.notFound, "\(directory.name) was never restored")
+            throw CommandFailure(.notFound, "nothing to undo: \(directory.name) was never restored")
         }
         guard let saved = try directory.saved(before: last) else {
             throw CommandFailure(
                 .notFound,
-                "what there was before restore \(last.id) is not there any more",
+                "cannot undo restore \(last.id): the data saved before it no longer exists",
                 remedy: "see `etcd-operator backup list \(directory.name.argument)`"
             )
         }
@@ -204,7 +230,7 @@ struct Restore: AsyncParsableCommand {
             do throws(DiskError) {
                 try FileDisk().open(file, .read).close()
             } catch {
-                throw CommandFailure(.notFound, "\(file): cannot open: \(error.reason)")
+                throw CommandFailure(.notFound, "cannot open \(file): \(error.reason)")
             }
             return nil
         }
@@ -253,34 +279,34 @@ struct Restore: AsyncParsableCommand {
             if let target = found.target {
                 lines += explain(target, found.written, layout)
             } else {
-                lines.append(layout.pair("Goes back to", "\(backup.name), taken at \(time)"))
+                lines.append(layout.pair("Restore to", "\(backup.name), taken at \(time)"))
                 lines.append(layout.pair("Revision", "\(backup.revision)"))
             }
-            lines.append(layout.pair("Reachable", found.contents.reach(of: backup.lineage)))
+            lines.append(layout.pair("Restorable", found.contents.reach(of: backup.lineage)))
             if backup.incarnation == status?.incarnation, let now = status?.revision {
-                let what = "all that came since, which is saved first; the cluster is at \(now)"
-                lines.append(layout.pair("Takes back", what))
+                let what = "all later writes (saved first); the current revision is \(now)"
+                lines.append(layout.pair("Reverts", what))
             }
             let size = backup.object.size + (found.target?.deltas.reduce(0) { $0 + $1.size } ?? 0)
-            lines.append(layout.pair("To fetch", Quantity(bytes: size).rounded))
+            lines.append(layout.pair("Download", Quantity(bytes: size).rounded))
         } else {
-            lines.append(layout.pair("Goes back to", place(wanted)))
+            lines.append(layout.pair("Restore to", place(wanted)))
             if let facts = try await facts(of: wanted) {
                 let content = "\(facts.hashRevision), with \(counted(Int(facts.keys), "key"))"
                 lines.append(layout.pair("Revision", content))
             }
         }
         var steps = [
-            "the backup is fetched and checked; the members serve on",
-            "all members are stopped, and what they hold is saved",
-            "one member begins with the backup, under a new cluster id",
-            "the others join it, one at a time",
+            "fetch and verify the backup while the cluster keeps serving",
+            "stop all members and save their current data",
+            "start one member from the backup, with a new cluster ID",
+            "add the other members, one at a time",
         ]
         if try directory.resource()?.spec.backup.store.isThere == true {
-            steps.append("a backup of the new life is taken")
+            steps.append("take a full backup of the restored cluster")
         }
         let text = steps.enumerated().map { "\($0.offset + 1). \($0.element)\n" }.joined()
-        lines.append(layout.section("Then", text))
+        lines.append(layout.section("Steps", text))
         Terminal.standardOutput.write(lines.joined())
     }
 
@@ -297,18 +323,18 @@ struct Restore: AsyncParsableCommand {
         _ written: String?,
         _ layout: Layout
     ) -> [String] {
-        var lines = [layout.pair("Goes back to", "revision \(target.revision)")]
+        var lines = [layout.pair("Restore to", "revision \(target.revision)")]
         if let written { lines.append(layout.pair("Written", written)) }
         if let moment = target.moment {
-            lines.append(layout.pair("Seen at", "\(moment.before.time)"))
+            lines.append(layout.pair("Observed at", "\(moment.before.time)"))
             if let after = moment.after, after.revision > target.revision {
-                let next = "revision \(after.revision) was there at \(after.time)"
+                let next = "revision \(after.revision) was observed at \(after.time)"
                 lines.append(layout.pair("After that", next))
             }
         }
         let count = target.deltas.count
-        let changes = count == 0 ? "" : " and \(counted(count, "part")) of the log"
-        lines.append(layout.pair("Made of", "\(target.base.name)\(changes)"))
+        let changes = count == 0 ? "" : " and \(counted(count, "delta log segment"))"
+        lines.append(layout.pair("Source", "\(target.base.name)\(changes)"))
         if count > 0 { lines.append(layout.pair("Users, roles", "as of \(target.base.time)")) }
         return lines
     }
@@ -331,7 +357,7 @@ struct Restore: AsyncParsableCommand {
         }
         guard plan else {
             lastWord.withLock {
-                $0 = "interrupted: some keys are not what they were yet; run it again for the rest"
+                $0 = "interrupted: some keys are not restored yet; rerun the command to finish"
             }
             let outcome = try await keys.apply { line.show($0) }
             line.end()
@@ -342,7 +368,7 @@ struct Restore: AsyncParsableCommand {
         var reader = keys.reader()
         while let change = try reader.next() {
             guard Terminal.standardOutput.write("\(change)\n") else {
-                throw CommandFailure(.failed, "the output cannot be written to its end")
+                throw CommandFailure(.failed, "cannot write to standard output")
             }
         }
     }

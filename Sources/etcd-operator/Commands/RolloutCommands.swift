@@ -6,7 +6,7 @@ import Planning
 struct RolloutCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rollout",
-        abstract: "Restarts members one at a time, or waits until a cluster is as its spec says.",
+        abstract: "Start a rolling restart or wait for a rollout.",
         subcommands: [RolloutRestart.self, RolloutStatus.self]
     )
 }
@@ -14,15 +14,22 @@ struct RolloutCommands: ParsableCommand {
 struct RolloutRestart: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restart",
-        abstract: "Restarts all members, one at a time, with the program that is installed now.",
+        abstract: "Restart a cluster's members one at a time.",
         discussion: """
-            Members keep the copy of the program that they were started with, so that a new \
-            version reaches them only when it is asked for: this writes the time to \
-            spec.restartedAt in the file that declares the cluster, and the operator rolls that \
-            out as any other edit. Members that do not come up go back to what they ran.
+            Sets spec.restartedAt in the cluster's spec file to the current time; the operator \
+            rolls it out like any other edit. If no operator is running, the rollout begins when \
+            one starts.
+
+            Members keep running their own copy of the binary they were started with, so use this \
+            command to roll out a newly installed binary. A member that fails to start is rolled \
+            back, and the rollout halts.
 
             EXAMPLES
-              etcd-operator rollout restart quickstart && etcd-operator rollout status quickstart
+              # Restart all members and wait until the rollout is complete
+              etcd-operator rollout restart quickstart
+              etcd-operator rollout status quickstart
+
+              # Show the edit without making it
               etcd-operator rollout restart quickstart --dry-run
             """
     )
@@ -31,32 +38,33 @@ struct RolloutRestart: ParsableCommand {
 
     func run() throws {
         let now = Timestamp(seconds: wallNow().seconds)
-        try file.set(.restartedAt(now)) { _ in "told to restart its members" }
+        try file.set(.restartedAt(now)) { _ in "set to restart its members" }
     }
 }
 
 struct RolloutStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Waits until a cluster is as its spec says.",
+        abstract: "Wait until a cluster's spec is rolled out.",
         discussion: """
-            Tells what is waited for meanwhile. Ends with 0 when all members serve and are \
-            launched as the file says, with 1 when the edit is refused, the roll-out has halted, \
-            or the time is over; the operator goes on in that case.
+            Prints progress while waiting. Exits with 0 when all members are healthy and run the \
+            configuration in the spec file. Exits with 1 if the edit is refused, the rollout has \
+            halted, the cluster is down, or the wait times out or is interrupted. A timeout does \
+            not stop the rollout.
 
             EXAMPLES
+              # Wait for the rollout to complete
               etcd-operator rollout status quickstart
+
+              # Wait for at most ten minutes
               etcd-operator rollout status quickstart --timeout 10m
             """
     )
 
-    @Argument(
-        help: "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
-        completion: .clusterNames
-    )
+    @Argument(help: clusterHelp, completion: .clusterNames)
     var words: [String]
 
-    @Option(help: "For how long to wait at most, such as 90s or 10m; 0s: look once.")
+    @Option(help: "How long to wait, such as 90s or 10m; 0s checks once. Default: no limit.")
     var timeout: String?
 
     @OptionGroup var namespace: NamespaceOptions
@@ -85,7 +93,7 @@ struct RolloutStatus: AsyncParsableCommand {
             presence.tell(directory)
             switch try await Progress(of: name, in: directory) {
             case .done(let generation):
-                print("\(name.argument) is as its spec says: generation \(generation)")
+                print("\(name.argument) is rolled out: generation \(generation)")
                 isDone = true
                 return false
             case .halted(let why): throw CommandFailure(.failed, "\(name.argument): \(why)")
@@ -96,7 +104,7 @@ struct RolloutStatus: AsyncParsableCommand {
             if let deadline, ContinuousClock.now >= deadline {
                 throw CommandFailure(
                     .failed,
-                    "\(name.argument) is not yet as its spec says: \(told)"
+                    "timed out waiting for \(name.argument) to roll out: \(told)"
                 )
             }
             return true
@@ -115,7 +123,7 @@ private enum Progress {
     init(of name: ClusterName, in directory: StateDirectory) async throws {
         let cluster = directory.cluster(name)
         guard let record = try cluster.record(), let status = try cluster.status() else {
-            self = .underWay("waiting for the operator to create it")
+            self = .underWay("waiting for the operator to create the cluster")
             return
         }
         let presence = OperatorPresence(directory)
@@ -128,20 +136,20 @@ private enum Progress {
         if let refusal = try await Progress.refusal(of: file, record, directory) {
             self = reason == "SpecRejected" ? .halted(message) : .underWay(refusal)
         } else if file?.cluster(for: record) ?? record.accepted != record.accepted {
-            self = .underWay("waiting for the operator to take up \(record.source)")
+            self = .underWay("waiting for the operator to read \(record.source)")
         } else if status.observedGeneration < record.accepted.metadata.generation {
-            self = .underWay("waiting for the operator to look at the cluster")
+            self = .underWay("waiting for the operator to reconcile the cluster")
         } else if reason == "RolloutHalted" {
             self = .halted(message)
         } else if status.phase == Planning.Plan.Phase.stopped.rawValue {
-            self = .halted("the cluster is down: `etcd-operator up \(name.argument)` starts it")
+            self = .halted("the cluster is down; start it with `etcd-operator up \(name.argument)`")
         } else if status.phase == Planning.Plan.Phase.hibernated.rawValue {
             self = .done(generation: status.observedGeneration)
         } else if presence.state != .working
             || !status.members.compactMap(\.processID).allSatisfy(processExists)
         {
             // What was true at the last look may not be any more.
-            self = .underWay("waiting for the operator to look at the cluster")
+            self = .underWay("waiting for the operator to reconcile the cluster")
         } else if ready?.status == .true {
             self = .done(generation: status.observedGeneration)
         } else {

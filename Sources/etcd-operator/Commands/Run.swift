@@ -5,23 +5,31 @@ import Operator
 
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Brings up the clusters that files declare, and keeps them well.",
+        abstract: "Run the operator for the clusters declared in spec files.",
         discussion: """
-            Files and directories are watched: an edit takes effect within a second or two, and a \
-            mistake in a file changes nothing. Members run on when the operator ends, and the next \
-            one finds them, unless --stop-on-exit is given.
+            Creates the declared clusters and keeps reconciling them in the foreground. Spec files \
+            and directories are watched: an edit takes effect within a second or two, and an \
+            invalid file changes nothing.
+
+            Members keep running when the operator exits, unless --stop-on-exit is set. The next \
+            operator that uses the same state directory reattaches to them.
 
             EXAMPLES
+              # Try out a cluster; Ctrl-C stops its members too
               etcd-operator run Manifests/samples/quickstart.yaml --stop-on-exit
+
+              # Manage all clusters declared in a directory
               etcd-operator run clusters/ --state-dir /var/lib/etcd-operator
+
+              # Also serve Prometheus metrics
               etcd-operator run clusters/ --metrics-address 127.0.0.1:9379
             """
     )
 
     @Argument(
         help: ArgumentHelp(
-            "Files with EtcdCluster resources, and directories of such files.",
-            discussion: "Without any, only clusters that are known from before are kept well."
+            "Spec files, or directories of *.yaml and *.yml files.",
+            discussion: "If omitted, only clusters already in the state directory are managed."
         )
     )
     var specs: [String] = []
@@ -30,8 +38,8 @@ struct Run: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The program of embedded members.",
-            discussion: "Default: etcd-member beside this program.",
+            "The binary for members that use the embedded engine.",
+            discussion: "Default: etcd-member in the same directory as etcd-operator.",
             valueName: "path"
         )
     )
@@ -42,14 +50,14 @@ struct Run: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Tell Prometheus of the clusters at http://ADDRESS/metrics.",
-            discussion: "Whoever reaches that address can read it. Without this nobody can.",
+            "Serve Prometheus metrics at http://HOST:PORT/metrics.",
+            discussion: "The endpoint has no authentication. Default: disabled.",
             valueName: "host:port"
         )
     )
     var metricsAddress: MetricsAddress?
 
-    @Flag(help: "Also log to the standard error what the operator does, step by step.")
+    @Flag(help: "Write debug logs of each step to standard error.")
     var verbose = false
 
     func run() async throws {
@@ -108,12 +116,12 @@ struct Run: AsyncParsableCommand {
         let known = try? StateDirectory(existing: state.path).clusters()
         guard known?.isEmpty ?? true else { return }
         for path in specs where unsafe access(path, F_OK) != 0 {
-            throw CommandFailure(.notFound, "\(path): there is no such file or directory")
+            throw CommandFailure(.notFound, "\(path): no such file or directory")
         }
         for path in specs {
             guard let sources = try? SpecSource.files(at: path, orNone: true), sources.isEmpty
             else { continue }
-            Terminal.standardError.write("\(path): there is no *.yaml or *.yml file in it yet\n")
+            Terminal.standardError.write("\(path): directory has no *.yaml or *.yml files yet\n")
         }
         let sources = try specs.flatMap { try SpecSource.files(at: $0, orNone: true) }
         let files = try sources.map { SpecFile(path: $0.path, bytes: try $0.read()) }
@@ -121,7 +129,7 @@ struct Run: AsyncParsableCommand {
         for problem in files.flatMap(\.errors) {
             Terminal.standardError.write(problem.hasSuffix("\n") ? problem : problem + "\n")
         }
-        throw CommandFailure(.failed, "nothing is started from a file with a mistake")
+        throw CommandFailure(.failed, "no valid spec file to run; fix the errors above")
     }
 
     private func checkMemberBinary() throws {
@@ -129,8 +137,7 @@ struct Run: AsyncParsableCommand {
         let reason = systemMessage(errno)
         throw CommandFailure(
             .failed,
-            "\(memberBinary): the member's program cannot be executed: \(reason); "
-                + "correct --member-binary"
+            "cannot execute member binary \(memberBinary): \(reason); check --member-binary"
         )
     }
 

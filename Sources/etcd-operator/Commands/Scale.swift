@@ -4,24 +4,32 @@ import Operator
 
 struct Scale: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Sets spec.replicas in the file that declares a cluster.",
+        abstract: "Set the number of members in a cluster.",
         discussion: """
-            The file is the truth, so it is edited, and the operator takes the edit as any other: \
-            comments, order, quotes, line ends, mode and owner stay, and nothing is written unless \
-            the new text is valid. Needs no running operator; the next one takes it. What cannot \
-            be changed without a doubt (anchors, aliases, tags) is refused with its place.
+            Sets spec.replicas in the cluster's spec file; the operator applies it like any other \
+            edit. If no operator is running, the edit applies when one starts.
+
+            The rest of the file, its mode and its owner are preserved, and symbolic links are \
+            followed. Nothing is written if the result would be invalid, if the file changes \
+            during the edit or has hard links, or if the path to the value has a YAML anchor, \
+            alias or tag.
 
             EXAMPLES
+              # Scale to five members
               etcd-operator scale quickstart --replicas 5
-              etcd-operator scale ec/quickstart --replicas 5 --current-replicas 3
+
+              # Scale only if the spec currently says three
+              etcd-operator scale quickstart --replicas 5 --current-replicas 3
+
+              # Show the edit without making it
               etcd-operator scale quickstart --replicas 5 --dry-run
             """
     )
 
-    @Option(help: "How many members are wanted.")
+    @Option(help: "The desired number of members.")
     var replicas: Int
 
-    @Option(help: "Do it only if the file says this number now.")
+    @Option(help: "Scale only if spec.replicas currently has this value; otherwise exit with 4.")
     var currentReplicas: Int?
 
     @OptionGroup var file: SpecFileEdit
@@ -32,7 +40,7 @@ struct Scale: ParsableCommand {
             throw CommandFailure(
                 .unsafe,
                 "\(path): spec.replicas is \(edit.before.replicas), not \(currentReplicas)",
-                remedy: "nothing is changed"
+                remedy: "the file was not changed"
             )
         } story: { edit in
             "scaled from \(edit.before.replicas) to \(replicas)"

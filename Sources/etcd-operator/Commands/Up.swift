@@ -4,12 +4,16 @@ import Operator
 
 struct Up: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Lets a cluster run again that was taken down.",
+        abstract: "Start a cluster that was stopped with `down`.",
         discussion: """
-            The operator starts the stored members; with no operator running, the next one does.
+            The operator starts the members with their existing data. If no operator is running, \
+            they start when one does.
 
             EXAMPLES
+              # Start one cluster
               etcd-operator up quickstart
+
+              # Start all clusters in the namespace
               etcd-operator up --all
             """
     )
@@ -22,8 +26,8 @@ struct Up: AsyncParsableCommand {
         try await selection.forEach(in: directory) { name in
             try await ControlClient(directory, waiting: Terminal.tellWaiting).up(name)
             let isRun = OperatorPresence(directory).processID != nil
-            let who = isRun ? "the operator starts" : "no operator runs; the next one starts"
-            print("\(name.argument) may run: \(who) its members")
+            let who = isRun ? "the operator will" : "no operator is running; the next one will"
+            print("\(name.argument) is marked as up: \(who) start its members")
         }
     }
 }

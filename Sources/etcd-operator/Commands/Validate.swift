@@ -5,22 +5,28 @@ import Planning
 
 struct Validate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Checks files as `run` would, and starts nothing.",
+        abstract: "Check spec files without applying them.",
         discussion: """
-            Every mistake is reported with file, line and column, not only the first. Of a \
-            directory the *.yaml and *.yml files are read; - is the standard input. Where one of \
-            the clusters runs here, what it would refuse is a mistake as well; `plan -f` says \
-            what it would do with the rest. Ends with 0 when all is valid, with 1 when something \
-            is not, with 3 when a file is not there.
+            Applies the same checks as `run` and reports every error with its file, line and \
+            column. For a cluster that already exists in the state directory, also reports edits \
+            that would be refused. Use `plan -f` to preview an allowed edit.
+
+            Exits with 0 if all files are valid, 1 if any is invalid, and 3 if a file does not \
+            exist.
 
             EXAMPLES
+              # Check a file
               etcd-operator validate Manifests/samples/quickstart.yaml
-              etcd-operator validate clusters/ more/orders.yaml
-              generate-clusters | etcd-operator validate -
+
+              # Check all *.yaml and *.yml files in a directory
+              etcd-operator validate clusters/
+
+              # Check standard input
+              etcd-operator validate - <Manifests/samples/quickstart.yaml
             """
     )
 
-    @Argument(help: "Files and directories.")
+    @Argument(help: "Spec files, directories of *.yaml and *.yml files, or - for standard input.")
     var paths: [String]
 
     @OptionGroup var state: StateOptions
@@ -42,7 +48,7 @@ struct Validate: AsyncParsableCommand {
         }
         Terminal.standardOutput.write(verdict.summary + "\n")
         if let code = verdict.code {
-            throw CommandFailure(code, "not valid; nothing would be started from what is wrong")
+            throw CommandFailure(code, "validation failed; fix the errors above")
         }
     }
 
@@ -51,7 +57,7 @@ struct Validate: AsyncParsableCommand {
         do throws(OperatorError) {
             return try await preview?.refusals(of: file) ?? []
         } catch {
-            let text = "\(file.path): warning: not compared with what runs here: \(error)\n"
+            let text = "\(file.path): warning: cannot check against existing clusters: \(error)\n"
             Terminal.standardError.write(text)
             return []
         }
@@ -82,7 +88,7 @@ private struct Verdict {
         warnings += file.warnings.count
         for cluster in file.clusters {
             if let other = declaredIn[cluster.name] {
-                fail("\(file.path): error: cluster \(cluster.name) is declared in \(other) too")
+                fail("\(file.path): error: cluster \(cluster.name) is also declared in \(other)")
             } else {
                 declaredIn[cluster.name] = file.path
             }

@@ -6,7 +6,7 @@ struct Version: ParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "version",
-        abstract: "Prints the version of the operator and of its resources.",
+        abstract: "Print the operator version and the API version of its resources.",
         discussion: """
             EXAMPLES
               etcd-operator version

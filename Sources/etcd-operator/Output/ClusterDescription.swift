@@ -91,23 +91,23 @@ struct ClusterDescription {
         let inner = layout.inner
         var newest = backup.last ?? "none"
         if let revision = backup.revision, let time = backup.time {
-            newest += ", revision \(revision), of \(Timestamp(seconds: time.seconds))"
+            newest += ", revision \(revision), taken at \(Timestamp(seconds: time.seconds))"
         }
         var lines = [
             inner.pair("Store", backup.store), inner.pair("Count", "\(backup.count)"),
-            inner.pair("Newest", newest),
+            inner.pair("Latest", newest),
         ]
         if let recoverable = backup.recoverable {
             // Of what was before the log there are the backups only.
             let first = backup.log?.first ?? 0
             let isPartial = first > recoverable.from.revision
-            let every = isPartial ? "; each one from \(first) on" : ""
-            lines.append(inner.pair("Reachable", "\(recoverable)\(every)"))
+            let every = isPartial ? "; every revision from \(first) onward" : ""
+            lines.append(inner.pair("Restorable", "\(recoverable)\(every)"))
         }
         if let next = backup.next {
             lines.append(inner.pair("Next", "\(Timestamp(seconds: next.seconds))"))
         }
-        if let underWay = backup.underWay { lines.append(inner.pair("Under way", underWay)) }
+        if let underWay = backup.underWay { lines.append(inner.pair("In progress", underWay)) }
         if let message = backup.message { lines.append(inner.pair("Message", message)) }
         return layout.section("Backups", lines.joined())
     }
@@ -149,7 +149,7 @@ struct ClusterDescription {
         let older = events.count - min(events.count, maxEvents)
         let more =
             older == 0
-            ? "" : "\(older) older: etcd-operator events \(cluster.name.argument)\n"
+            ? "" : "\(older) older not shown; see etcd-operator events \(cluster.name.argument)\n"
         return layout.section("Events", table.text(within: layout.inner.width) + more)
     }
 
@@ -183,7 +183,7 @@ extension Table {
 
 extension PlanStatus {
     func text(_ layout: Layout) -> String {
-        var lines = layout.pair("Next", next ?? "nothing") + layout.pair("Reason", reason)
+        var lines = layout.pair("Next", next ?? "none") + layout.pair("Reason", reason)
         if let waitingFor { lines += layout.pair("Waiting for", waitingFor) }
         if let blockedBy { lines += layout.pair("Blocked by", blockedBy) }
         return lines

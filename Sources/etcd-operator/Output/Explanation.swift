@@ -95,7 +95,7 @@ struct Explanation<Kind: Resource> {
 
     private func entry(of field: SchemaField<Kind>) -> Entry {
         let value = field.defaultText.map { "default \($0)" } ?? ""
-        let takes = "Takes \(field.type.expectation)."
+        let takes = "Accepts \(field.type.expectation)."
         let edit = schema.convergence(of: field.path).map { "An edit \($0.summary)." }
         return Entry(
             path: field.path,

@@ -12,16 +12,16 @@ struct ForecastReport {
     /// In one sentence.
     private var summary: String {
         guard let forecast else {
-            return "it is created, with \(counted(wanted.spec.replicas, "member"))"
+            return "the cluster would be created with \(counted(wanted.spec.replicas, "member"))"
         }
-        if !forecast.problems.isEmpty { return "refused: the cluster would stay as it is" }
-        if forecast.changes.isEmpty { return "nothing changes" }
+        if !forecast.problems.isEmpty { return "refused: the cluster would not change" }
+        if forecast.changes.isEmpty { return "no changes" }
         if forecast.acts.isEmpty {
-            return forecast.reservation ?? "followed at once, and no member is touched for it"
+            return forecast.reservation ?? "applied immediately, without restarting members"
         }
         let time =
             "\(counted(forecast.acts.count, "step")) in about \(forecast.duration.rounded.text)"
-        return "\(time), and longer where there is much data to copy"
+        return "\(time), plus the time to copy data"
     }
 
     /// For people.
@@ -34,7 +34,7 @@ struct ForecastReport {
         ]
         guard let forecast else { return heading.joined() }
         if let reservation = forecast.reservation, !forecast.acts.isEmpty {
-            heading.append(layout.pair("But", reservation))
+            heading.append(layout.pair("Note", reservation))
         }
         var sections = [heading.joined()]
         if !forecast.changes.isEmpty {
@@ -53,7 +53,7 @@ struct ForecastReport {
             for act in forecast.acts {
                 table.add([act.after.rounded.text, "\(act.step)", act.reason])
             }
-            sections.append(layout.section("The operator would", table))
+            sections.append(layout.section("Steps", table))
         }
         return sections.joined(separator: "\n")
     }
@@ -130,13 +130,13 @@ extension Convergence {
     /// In a table.
     fileprivate var brief: String {
         switch self {
-        case .live: "is followed at once"
-        case .scaling: "lets members join or leave"
+        case .live: "applies immediately"
+        case .scaling: "adds or removes members"
         case .rolling: "restarts members"
         case .surge: "replaces members"
-        case .creation: "changes nothing by now"
-        case .restore: "puts the cluster back"
-        case .identity: "means another cluster"
+        case .creation: "has no effect after creation"
+        case .restore: "restores the cluster"
+        case .identity: "declares a different cluster"
         }
     }
 }

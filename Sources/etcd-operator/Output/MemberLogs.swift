@@ -144,7 +144,7 @@ struct MemberLogs {
             sources[index].hasGap = false
             flush()
             Terminal.standardError.write(
-                "\(sources[index].member): some lines are lost, its log was cut too often\n"
+                "\(sources[index].member): some lines were lost: the log rotated too quickly\n"
             )
         }
     }

@@ -30,13 +30,13 @@ struct PlanReport: Hashable {
             ),
             layout.pair("Generation", cluster.generations),
         ].joined()
-        heading += plan?.text(layout) ?? layout.pair("Next", "unknown: no operator has looked yet")
+        heading += plan?.text(layout) ?? layout.pair("Next", "unknown: not reconciled yet")
         let change = status.map { "\($0.updated)" } ?? "never"
-        let author = operatorID.map { "process \($0)" } ?? "one that has ended"
-        heading += layout.pair("Last change", "\(change), told by the operator: \(author)")
+        let author = operatorID.map { "operator process \($0)" } ?? "no operator is running"
+        heading += layout.pair("Last change", "\(change) (\(author))")
         var sections = [heading]
         if !conditions.isEmpty {
-            sections.append(layout.section("Not as it should be", Table(conditions)))
+            sections.append(layout.section("Abnormal conditions", Table(conditions)))
         }
         if !members.isEmpty {
             var table = Table(["MEMBER", "HEALTH", "SINCE", "MESSAGE"])
@@ -44,7 +44,7 @@ struct PlanReport: Hashable {
                 let since = Timestamp(seconds: member.since.seconds).description
                 table.add([member.name, member.health.rawValue, since, member.message])
             }
-            sections.append(layout.section("Members that do not serve", table))
+            sections.append(layout.section("Unhealthy members", table))
         }
         return sections.joined(separator: "\n")
     }

@@ -31,16 +31,17 @@ struct RunReport {
         case .started(let stateDirectory, let isNew, let adopted):
             root = stateDirectory
             let members = counted(adopted, "running member")
-            let adoption = adopted == 0 ? "" : "; found \(members) and left them as they are"
+            let adoption = adopted == 0 ? "" : " Reattached to \(members)."
             let novelty =
                 isNew
-                ? ", which is new. Were clusters kept there before, then end this: their disk "
-                    + "is not mounted" : ""
-            return [Line(text: "State is kept in \(root)\(novelty)\(adoption).")]
+                ? " If you expected existing clusters, stop now and check that the volume is "
+                    + "mounted." : ""
+            let verb = isNew ? "Created" : "Using"
+            return [Line(text: "\(verb) state directory \(root).\(novelty)\(adoption)")]
         case .specProblem(let text):
             // A YAML problem ends with its excerpt and a newline.
             let lines = text.split(separator: "\n").map(String.init)
-            let after = "  It is read again when it changes; what was accepted before goes on."
+            let after = "  The file is reloaded when it changes; accepted specs stay in effect."
             return (lines + [after]).map { Line(text: $0, isProblem: true) }
         case .event(let event):
             if event.reason == "Discarded" { forget(event.cluster) }
@@ -77,7 +78,7 @@ struct RunReport {
         // A cluster that stands still for a reason says so once; the rest is told by events.
         guard isFirst, let blocked = status.plan?.blockedBy else { return [] }
         let reason = status.plan?.reason ?? ""
-        return [Line(text: "\(shortName(name.description)) waits: \(reason) (\(blocked))")]
+        return [Line(text: "\(shortName(name.description)) is blocked: \(reason) (\(blocked))")]
     }
 
     /// What a user wants once a cluster serves: where, and something to try.
@@ -88,12 +89,12 @@ struct RunReport {
             "",
             terminal.bold(
                 "\(name.name) is ready: "
-                    + "\(status.readyReplicas) of \(status.replicas) members serve."
+                    + "\(status.readyReplicas) of \(status.replicas) members are healthy."
             ),
             "",
             "  endpoints  \(endpoints)",
             "",
-            "  Try it (ETCDCTL_API=3 matters only to an etcdctl older than 3.4):",
+            "  Try it (ETCDCTL_API=3 is needed only for etcdctl older than 3.4):",
             "",
             "    ETCDCTL_API=3 etcdctl --endpoints=\(endpoints) put hello world",
             "",
@@ -108,8 +109,8 @@ struct RunReport {
 
     private func interruption(_ name: ClusterName, _ state: String) -> String {
         stopsOnExit
-            ? "Ctrl-C stops the operator and its members; their data stays."
-            : "Ctrl-C stops only the operator; members run on until "
+            ? "Ctrl-C stops the operator and its members; their data is kept."
+            : "Ctrl-C stops only the operator; members keep running until "
                 + "`etcd-operator down \(name.argument)\(state)`."
     }
 
@@ -117,15 +118,16 @@ struct RunReport {
         if stopped > 0 || running == 0 {
             let members = counted(stopped, "member")
             let what =
-                stopped == 0 ? "No members run." : "Stopped \(members); the data stays in \(root)."
+                stopped == 0
+                ? "No members are running." : "Stopped \(members); data is kept in \(root)."
             return [Line(text: what)]
         }
         let state = stateOption.isEmpty ? "" : " \(stateOption)"
         let members = running == 1 ? "1 member keeps" : "\(running) members keep"
         return [
-            Line(text: "The operator has stopped; \(members) running and serving."),
-            Line(text: "  Stop them:      etcd-operator down --all -A\(state)"),
-            Line(text: "  Manage again:   run the same command; it adopts them"),
+            Line(text: "The operator has stopped; \(members) running."),
+            Line(text: "  Stop members:     etcd-operator down --all -A\(state)"),
+            Line(text: "  Resume managing:  run the same command again"),
         ]
     }
 
