@@ -19,19 +19,18 @@ package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
     /// What an edit does, as the end of a sentence.
     package var summary: String {
         switch self {
-        case .live: "is followed at once, and no member is touched for it"
-        case .scaling: "lets members join or leave, one at a time"
+        case .live: "takes effect immediately, without restarting any member"
+        case .scaling: "adds or removes members, one at a time"
         case .rolling:
-            "restarts the members with it, one at a time and the leader last; where one does not "
-                + "come up it goes back to what it had, and the roll-out halts. A cluster of one "
-                + "or two members gets another for each instead"
+            "restarts the members one at a time, the leader last. If a member fails to start, it "
+                + "is rolled back and the rollout halts. In a cluster of one or two members, each "
+                + "member is replaced instead"
         case .surge:
-            "replaces the members, one at a time: another joins with it, and then one of the old "
-                + "leaves"
-        case .creation: "counts only as long as there is no cluster of this name"
+            "replaces the members one at a time: a new member joins, then an old one is removed"
+        case .creation: "has no effect once the cluster exists"
         case .restore:
-            "stops all members and puts the cluster back, once for each id; what there was is kept"
-        case .identity: "declares another cluster, and this one is not declared any more"
+            "stops all members and restores the cluster, once per id; the previous data is kept"
+        case .identity: "declares a different cluster and leaves the existing one without a spec"
         }
     }
 }

@@ -63,11 +63,11 @@ private struct Converter {
 
     /// Why fields have no counterpart.
     private static let reasons = [
-        "spec.tls": "this version has no TLS yet: members would speak in plain text",
-        "spec.TLS": "this version has no TLS yet: members would speak in plain text",
-        "spec.storageSpec": "members store in the operator's state directory",
-        "spec.imageRegistry": "members are programs, not images: name one with --binary",
-        "spec.repository": "members are programs, not images: name one with --binary",
+        "spec.tls": "TLS is not supported yet, so traffic will be unencrypted",
+        "spec.TLS": "TLS is not supported yet, so traffic will be unencrypted",
+        "spec.storageSpec": "members store their data in the operator's state directory",
+        "spec.imageRegistry": "members run from a binary, not an image; set one with --binary",
+        "spec.repository": "members run from a binary, not an image; set one with --binary",
         "spec.podTemplate": "members are processes, not pods",
         "spec.pod": "members are processes, not pods",
     ]
@@ -90,7 +90,11 @@ private struct Converter {
                 visit(field.value, at: child)
             } else {
                 let why = Converter.reasons[name] ?? Converter.reasons["\(path)"]
-                warn(child, "has no counterpart" + (why.map { ": \($0)" } ?? ""), mark)
+                warn(
+                    child,
+                    "has no equivalent and was dropped" + (why.map { ": \($0)" } ?? ""),
+                    mark
+                )
             }
         }
     }
@@ -125,15 +129,15 @@ private struct Converter {
 
     private mutating func take(version tree: FieldTree, _ mark: SourceMark?) {
         guard case .string(let text) = tree.value else {
-            return warn(FieldPath(parsing: "spec.version"), "is no text, and not looked at", mark)
+            return warn(FieldPath(parsing: "spec.version"), "is not a string and was ignored", mark)
         }
         let version = String(text.drop { $0 == "v" })
         if binary != nil {
             set("spec.engine.etcd.version", .string(version), tree.mark)
         } else if !version.hasPrefix("3.5.") {
             let message =
-                "\(text) is not kept: the embedded member is etcd 3.5; name another program with "
-                + "--binary"
+                "\(text) was dropped: the embedded engine is etcd 3.5; use --binary to run another "
+                + "version"
             warn(FieldPath(parsing: "spec.version"), message, mark)
         }
     }
@@ -167,7 +171,7 @@ private struct Converter {
                 case .string(let value)? = item["value"]?.value
             else {
                 let path = FieldPath(parsing: "spec.pod.etcdEnv")
-                warn(path, "has an entry without counterpart: it is no flag of etcd", item.mark)
+                warn(path, "dropped an entry that does not set an etcd flag", item.mark)
                 continue
             }
             let flag = name.dropFirst("ETCD_".count).lowercased()
@@ -189,7 +193,7 @@ private struct Converter {
         case "auto-compaction-retention": compaction.retention = value
         default:
             if let why = ManagedFlags.refusal(of: name) {
-                warn(FieldPath(), "the flag --\(name) is left out: it \(why)", mark)
+                warn(FieldPath(), "dropped flag --\(name): \(why)", mark)
             } else {
                 arguments.append(ClusterSpec.Argument(name: name, value: value))
             }
@@ -198,7 +202,7 @@ private struct Converter {
 
     private mutating func set(_ path: String, _ value: FieldTree.Value, _ mark: SourceMark?) {
         guard let field = EtcdCluster.schema.field(FieldPath(parsing: path)) else {
-            fatalError("there is no field \(path)")
+            fatalError("unknown field \(path)")
         }
         for fault in field.write(&cluster, FieldTree(value, mark: mark)) {
             problems.append(

@@ -48,37 +48,38 @@ package struct EtcdBackup: Resource {
 
 extension EtcdBackup {
     package static let schema = Schema<EtcdBackup>(
-        summary: "A backup of an etcd cluster that is taken once.",
+        summary: "EtcdBackup requests a one-time backup of an etcd cluster.",
         groups: [
-            FieldGroup("metadata", "What the backup is called."),
-            FieldGroup("spec", "What it is a backup of."),
+            FieldGroup("metadata", "Standard object metadata."),
+            FieldGroup("spec", "The cluster to back up."),
         ],
         fields: metadataFields(
             name: 63,
-            "Any name, such as before-the-migration. One backup is taken for each."
+            "Name of the request, such as before-the-migration. One backup is taken per name."
         ) + [
             .text(
                 "spec.cluster",
                 \.spec.cluster,
                 .label(maxLength: 63),
                 isRequired: true,
-                "The name of an EtcdCluster in the same namespace, whose spec.backup says where "
-                    + "backups go."
+                "Name of an EtcdCluster in the same namespace. The backup is written to the store "
+                    + "set in that cluster's spec.backup."
             )
         ],
         refusals: FieldRefusal.common,
         status: [
-            StatusField("status", .object, "What became of it."),
+            StatusField("status", .object, "Observed state of the backup."),
             StatusField(
                 "status.phase",
                 .text,
-                "One of \(Status.Phase.allCases.map(\.rawValue).joined(separator: ", "))."
+                "Phase of the backup. One of "
+                    + "\(Status.Phase.allCases.map(\.rawValue).joined(separator: ", "))."
             ),
-            StatusField("status.message", .text, "What it waits for."),
-            StatusField("status.backup", .text, "Its name in the store."),
-            StatusField("status.time", .time, "When it was begun."),
-            StatusField("status.revision", .integer, "The last revision that it holds."),
-            StatusField("status.size", .integer, "Bytes that it takes in the store."),
+            StatusField("status.message", .text, "Why the backup is still pending."),
+            StatusField("status.backup", .text, "Name of the backup in the backup store."),
+            StatusField("status.time", .time, "Time at which the backup started."),
+            StatusField("status.revision", .integer, "Last revision included in the backup."),
+            StatusField("status.size", .integer, "Size of the backup in the store, in bytes."),
         ],
         columns: [
             PrinterColumn("Cluster", "string", "spec.cluster"),

@@ -1,44 +1,52 @@
 extension EtcdCluster {
     static let backupGroups = [
-        FieldGroup("spec.backup", "When backups are taken, where they go and how long they stay."),
-        FieldGroup("spec.backup.store", "Where backups go: a file store or s3."),
+        FieldGroup("spec.backup", "Backup schedule, store and retention."),
+        FieldGroup("spec.backup.store", "Where backups are stored. Set either file or s3."),
         FieldGroup(
             "spec.backup.store.file",
             isAlternative: true,
-            "A folder, best on another disk or another machine's."
+            "Stores backups in a directory, ideally on another disk or a network file system."
         ),
         FieldGroup(
             "spec.backup.store.s3",
             isAlternative: true,
-            "A bucket of S3, or of a store that speaks like it."
+            "Stores backups in a bucket of Amazon S3 or an S3-compatible service."
         ),
-        FieldGroup("spec.backup.retention", "Which backups stay. The newest always do."),
-        FieldGroup("spec.backup.encryption", "Keys that backups are sealed with."),
-        FieldGroup("spec.backup.objectives", "What BackupHealthy is measured against."),
+        FieldGroup(
+            "spec.backup.retention",
+            "Which backups to keep. The most recent backups are always kept."
+        ),
+        FieldGroup("spec.backup.encryption", "Encryption of backups."),
+        FieldGroup(
+            "spec.backup.objectives",
+            "Recovery objectives that the BackupHealthy condition is evaluated against."
+        ),
         FieldGroup(
             "spec.backup.continuous",
-            "Saves every change as it happens, so that the cluster can go back to any moment."
+            "Continuous backup, which saves every change to a delta log for point-in-time restore."
         ),
         FieldGroup(
             "spec.backup.verify",
-            "Restores that nobody needs, to see whether there could be one."
+            "Restore drills, which check that backups can be restored without changing the "
+                + "cluster."
         ),
         FieldGroup(
             "spec.restore",
             isAlternative: true,
-            "Puts the cluster back to a backup, once for each id. All members are stopped, what "
-                + "they hold is saved, and the cluster goes on from the backup under a new cluster "
-                + "id. A cluster that is not there yet begins with the backup."
+            "Restores the cluster from a backup, once per id. The operator stops all members, "
+                + "saves their current data, and starts the cluster from the backup with a new "
+                + "cluster ID. A cluster that does not exist yet is bootstrapped from the backup."
         ),
         FieldGroup(
             "spec.restore.from",
             isAlternative: true,
-            "What to go on from: one of backup, file and url."
+            "Source of the restore. Set exactly one of backup, file and url."
         ),
         FieldGroup(
             "spec.restore.to",
             isAlternative: true,
-            "A moment or a revision to go back to, where spec.backup.continuous was enabled."
+            "Point in time or revision to restore to. Requires that spec.backup.continuous was "
+                + "enabled at that point."
         ),
     ]
 
@@ -46,97 +54,100 @@ extension EtcdCluster {
         .schedule(
             "spec.backup.schedule",
             \.spec.backup.schedule,
-            "When a backup is taken, as a cron expression: minute, hour, day of the month, month, "
-                + "day of the week. Empty: only with `etcd-operator backup create`. The first one "
-                + "is taken as soon as the cluster serves. One that was missed is taken once, as "
-                + "soon as that is possible."
+            "When to take full backups, as a cron expression (minute, hour, day of month, month, "
+                + "day of week). The first backup is taken as soon as the cluster is available. "
+                + "After missed runs, one backup is taken as soon as possible. If empty, take "
+                + "backups with `etcd-operator backup create`."
         ),
         .text(
             "spec.backup.timeZone",
             \.spec.backup.timeZone,
             .timeZone,
-            "By whose clocks the schedule goes. What falls into an hour that is left out in spring "
-                + "comes right after it, and the hour that comes twice in autumn counts once, "
-                + "unless the schedule is for every hour."
+            "IANA time zone of the schedule. A run in the hour skipped by daylight saving time "
+                + "happens right after that hour. A run in the repeated hour happens once, unless "
+                + "the schedule covers every hour."
         ),
         .text(
             "spec.backup.store.file.path",
             optional: \.spec.backup.store.folder,
             .path,
-            "The folder. It is made if the one above it is there. A relative path starts at the "
-                + "file's folder."
+            "Directory to store backups in. It is created if its parent exists. A relative path is "
+                + "resolved against the directory of the spec file."
         ),
         .text(
             "spec.backup.store.s3.bucket",
             optional: \.spec.backup.store.s3[or: .init()].bucket.orNil,
             .any,
-            "The bucket's name."
+            "Name of the bucket."
         ),
         .text(
             "spec.backup.store.s3.prefix",
             optional: \.spec.backup.store.s3[or: .init()].prefix,
             .any,
-            "What the names of all objects begin with, such as clusters/etcd."
+            "Prefix for all object keys, such as clusters/etcd."
         ),
         .text(
             "spec.backup.store.s3.region",
             optional: \.spec.backup.store.s3[or: .init()].region.orNil,
             .any,
-            "The bucket's region; us-east-1 where a store knows none."
+            "Region of the bucket. Use us-east-1 if the service has no regions."
         ),
         .text(
             "spec.backup.store.s3.endpoint",
             optional: \.spec.backup.store.s3[or: .init()].endpoint,
             .webAddress,
-            "Where the store is, such as https://minio.example.com:9000; AWS without it."
+            "URL of the S3 service, such as https://minio.example.com:9000. Defaults to AWS."
         ),
         .choice(
             "spec.backup.store.s3.addressing",
             optional: \.spec.backup.store.s3[or: .init()].addressing.word,
             ClusterSpec.Backup.S3.Addressing.allCases.map(\.rawValue),
-            "Where the bucket's name stands: in the path (so without this), or before the host's."
+            "S3 addressing style. Path (the default) puts the bucket name in the URL path. "
+                + "VirtualHost puts it in the host name."
         ),
         .text(
             "spec.backup.store.s3.caFile",
             optional: \.spec.backup.store.s3[or: .init()].caFile,
             .path,
-            "A file with the certificates that the store's is checked against, in PEM; the "
-                + "system's without it."
+            "Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to "
+                + "the system's CA certificates."
         ),
         .text(
             "spec.backup.store.s3.credentialsFile",
             optional: \.spec.backup.store.s3[or: .init()].credentialsFile,
             .path,
-            "A file like ~/.aws/credentials, of which profile default counts. Without it "
-                + "AWS_ACCESS_KEY_ID and its companions, a web identity, or what the container or "
-                + "the machine gives."
+            "Path to a file in the format of ~/.aws/credentials; its default profile is used. If "
+                + "unset, credentials come from AWS_ACCESS_KEY_ID and related environment "
+                + "variables, a web identity token, or the container or instance metadata service."
         ),
         .choice(
             "spec.backup.retention.policy",
             \.spec.backup.retention.policy,
-            "Exponential: the last of each of 24 hours, 7 days and 4 weeks. KeepLast: so many. "
-                + "Window: all of the last while."
+            "Retention policy. Exponential keeps the latest backup from each of the last 24 hours, "
+                + "7 days and 4 weeks. KeepLast keeps the number of backups set in keepLast. "
+                + "Window keeps all backups needed to cover the period set in window."
         ),
         .integer(
             "spec.backup.retention.keepLast",
             \.spec.backup.retention.keepLast,
             in: 3...10_000,
-            "For policy KeepLast: how many."
+            "Number of backups to keep with policy KeepLast."
         ),
         .duration(
             "spec.backup.retention.window",
             \.spec.backup.retention.window,
             in: .seconds(3600)...(.seconds(3650 * 86_400)),
             step: .seconds(1),
-            "For policy Window: for how long."
+            "How long to keep backups with policy Window."
         ),
         .text(
             "spec.backup.encryption.keyFile",
             optional: \.spec.backup.keyFile,
             .path,
-            "A file with 32 random bytes in Base64 on each line, made with `openssl rand -base64 "
-                + "32`. The first seals, all of them open: put a new one before the others to "
-                + "change it. Whoever loses them loses the backups."
+            "Path to a file of encryption keys, one per line, each 32 random bytes in Base64 "
+                + "(`openssl rand -base64 32`). The first key encrypts new backups, and all keys "
+                + "are used to decrypt. To rotate, add a new key as the first line. Backups cannot "
+                + "be restored without their key."
         ),
         .duration(
             "spec.backup.objectives.rpo",
@@ -144,9 +155,10 @@ extension EtcdCluster {
             in: .seconds(10)...(.seconds(365 * 86_400)),
             step: .seconds(1),
             orZero: true,
-            "How much may be lost: BackupHealthy is False while the newest backup is older, and "
-                + "whatever this says once a second one is due after it. 0: only then. With "
-                + "spec.backup.continuous it must be over twice flushInterval to hold."
+            "Recovery point objective. BackupHealthy is False while the latest backup is older "
+                + "than this. Regardless of this value, it is also False once a second scheduled "
+                + "backup is due since the latest; 0 applies only that check. With "
+                + "spec.backup.continuous, set it to more than twice flushInterval."
         ),
         .duration(
             "spec.backup.objectives.rto",
@@ -154,8 +166,9 @@ extension EtcdCluster {
             in: .seconds(1)...(.seconds(365 * 86_400)),
             step: .seconds(1),
             orZero: true,
-            "How long a restore may take: BackupHealthy is False after one that took longer, from "
-                + "its beginning until the cluster served. 0: any time."
+            "Recovery time objective. BackupHealthy is False if the last restore took longer than "
+                + "this, measured from its start until the cluster was available. 0 means no "
+                + "limit."
         ),
     ]
 
@@ -163,29 +176,32 @@ extension EtcdCluster {
         .boolean(
             "spec.backup.continuous.enabled",
             \.spec.backup.continuous.isEnabled,
-            "Whether every change is saved between full backups. It needs a store, and a full "
-                + "backup to begin with, which is taken at once."
+            "If true, every change between full backups is saved to the delta log. Requires a "
+                + "backup store. The delta log starts from a full backup, which is taken "
+                + "immediately."
         ),
         .duration(
             "spec.backup.continuous.flushInterval",
             \.spec.backup.continuous.flushInterval,
             in: .seconds(1)...(.seconds(3600)),
             step: .seconds(1),
-            "How often what has changed goes to the store: so much may be lost."
+            "How often buffered changes are written to the backup store. Changes made since the "
+                + "last flush can be lost."
         ),
         .quantity(
             "spec.backup.continuous.flushSize",
             \.spec.backup.continuous.flushSize,
             in: Quantity(bytes: 64 << 10)...Quantity(bytes: 64 << 20),
-            "Bytes of keys and values that go to the store before that time."
+            "Size of buffered keys and values that triggers a flush before flushInterval has "
+                + "elapsed."
         ),
         .schedule(
             "spec.backup.verify.schedule",
             \.spec.backup.drillSchedule,
-            "When the newest backup and any other moment that can be gone back to are restored "
-                + "into a member that serves nobody, and compared with what was saved, as a cron "
-                + "expression. The first time is as soon as there is a backup. Empty: only with "
-                + "`etcd-operator backup verify --restore`."
+            "When to run restore drills, as a cron expression. A drill restores the latest backup "
+                + "and one other restorable point in time into a temporary member, and compares "
+                + "the result with what was saved. The first drill runs as soon as a backup "
+                + "exists. If empty, run drills with `etcd-operator backup verify --restore`."
         ),
     ]
 
@@ -194,54 +210,56 @@ extension EtcdCluster {
             "spec.restore.id",
             optional: \.spec.restore[or: .init()].id.orNil,
             .label(maxLength: 63),
-            "Any name, such as the day. It is carried out once; another one is another restore."
+            "Name of this restore, such as today's date. Each id is restored only once; change it "
+                + "to request another restore."
         ),
         .text(
             "spec.restore.from.backup",
             optional: \.spec.restore[or: .init()].backup,
             .label(maxLength: 63),
-            "A backup's name as `etcd-operator backup list` shows it, or latest: the newest that "
-                + "can be reached, with all that spec.backup.continuous has saved since."
+            "Name of a backup as shown by `etcd-operator backup list`, or latest for the most "
+                + "recent reachable backup plus all changes that spec.backup.continuous has saved "
+                + "since."
         ),
         .text(
             "spec.restore.from.cluster",
             optional: \.spec.restore[or: .init()].cluster,
             .clusterName,
-            "Whose backup it is, as NAME or NAMESPACE/NAME; without this the cluster's own. It is "
-                + "looked for where the spec.backup of that one says, if this operator has it, and "
-                + "else where this one's says."
+            "Cluster that the backup belongs to, as NAME or NAMESPACE/NAME. Defaults to this "
+                + "cluster. If this operator manages that cluster, the backup is read from that "
+                + "cluster's backup store, and otherwise from this cluster's."
         ),
         .text(
             "spec.restore.from.file",
             optional: \.spec.restore[or: .init()].file,
             .path,
-            "A snapshot file, as `etcdctl snapshot save` and `etcd-operator backup export` write "
-                + "it, or the data directory of a member that does not run."
+            "Path to a snapshot file written by `etcdctl snapshot save` or `etcd-operator backup "
+                + "export`, or to the data directory of a stopped member."
         ),
         .text(
             "spec.restore.from.url",
             optional: \.spec.restore[or: .init()].url,
             .url,
-            "Where a snapshot file can be downloaded, such as a link that an object store has "
-                + "signed."
+            "URL to download a snapshot file from, such as a presigned object store URL."
         ),
         .time(
             "spec.restore.to.time",
             optional: \.spec.restore[or: .init()].time,
-            "The cluster goes back to the last revision that was surely there at this time."
+            "Point in time to restore to. The cluster is restored to the last revision known to "
+                + "have existed at that time."
         ),
         .integer(
             "spec.restore.to.revision",
             optional: \.spec.restore[or: .init()].revision,
             in: 1...Int64.max,
-            "The cluster goes back to this revision."
+            "Revision to restore to."
         ),
         .boolean(
             "spec.restore.allowOldUsers",
             optional: \.spec.restore[or: .init()].allowsOldUsers,
-            "Between two backups changes of keys are saved, and of users and roles only that there "
-                + "were any. true: where there were, the cluster comes back with those of the "
-                + "backup before. Otherwise that is refused."
+            "The delta log records that users or roles changed, but not how, so a restore past "
+                + "such a change is rejected by default. If true, the restore proceeds with the "
+                + "users and roles of the preceding full backup."
         ),
     ]
 
@@ -251,12 +269,13 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.restore",
                 "!has(self.id) || (self.id != 'former-life' && !self.id.startsWith('data-loss-'))",
-                says: "ids such as former-life and data-loss-1 are the operator's own"
+                says: "id must not be former-life or start with data-loss-, which are reserved for "
+                    + "the operator"
             )
         ) { subject in
             let id = subject.cluster.spec.restore?.id ?? ""
             return id == "former-life" || id.hasPrefix("data-loss-")
-                ? "\(id) is a name that the operator gives; take another" : nil
+                ? "\(id) is reserved for the operator's own restores; choose another id" : nil
         },
         .error(
             "spec.restore",
@@ -268,7 +287,7 @@ extension EtcdCluster {
                 at: "spec.restore",
                 "has(self.id) && has(self.from) && [has(self.from.backup), has(self.from.file), "
                     + "has(self.from.url)].filter(given, given).size() == 1",
-                says: "a restore needs an id and one of from.backup, from.file and from.url"
+                says: "id and exactly one of from.backup, from.file and from.url are required"
             )
         ) { subject in
             guard subject.has("spec.restore") else { return nil }
@@ -276,7 +295,7 @@ extension EtcdCluster {
                 subject.has("spec.restore.from.\($0)")
             }
             return subject.has("spec.restore.id") && sources.count == 1
-                ? nil : "id and one of from.backup, from.file and from.url are required"
+                ? nil : "id and exactly one of from.backup, from.file and from.url are required"
         },
         .error(
             "spec.restore.from.cluster",
@@ -284,11 +303,11 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.restore",
                 "!has(self.from) || !has(self.from.cluster) || has(self.from.backup)",
-                says: "from.cluster says whose from.backup is"
+                says: "from.cluster requires from.backup"
             )
         ) { subject in
             subject.has("spec.restore.from.cluster") && !subject.has("spec.restore.from.backup")
-                ? "says whose from.backup is, and that is not there" : nil
+                ? "requires spec.restore.from.backup" : nil
         },
         .error(
             "spec.restore.from.backup",
@@ -299,12 +318,13 @@ extension EtcdCluster {
                     + "|| has(self.restore.from.cluster) || (has(self.backup) "
                     + "&& has(self.backup.store) "
                     + "&& (has(self.backup.store.file) || has(self.backup.store.s3)))",
-                says: "spec.backup.store must say where the backup is"
+                says: "restore.from.backup requires backup.store or restore.from.cluster"
             )
         ) { subject in
             subject.has("spec.restore.from.backup") && !subject.has("spec.restore.from.cluster")
                 && !subject.cluster.spec.backup.store.isThere
-                ? "spec.backup.store must say where that backup is" : nil
+                ? "requires a backup store; set spec.backup.store to the store that holds the "
+                    + "backup" : nil
         },
     ]
 
@@ -319,15 +339,15 @@ extension EtcdCluster {
                 "!has(self.to) || (!has(self.to.time) && !has(self.to.revision)) "
                     + "|| (has(self.to.time) != has(self.to.revision) && has(self.from) "
                     + "&& has(self.from.backup))",
-                says: "to takes a time or a revision, and from.backup: latest"
+                says: "to requires exactly one of time and revision, and from.backup: latest"
             )
         ) { subject in
             let targets = ["time", "revision"].filter { subject.has("spec.restore.to.\($0)") }
             // What is left of braces when `restore` goes back to something else.
             if targets.isEmpty { return nil }
-            if targets.count != 1 { return "takes one of time and revision" }
+            if targets.count != 1 { return "set either time or revision, not both" }
             return subject.has("spec.restore.from.backup")
-                ? nil : "goes with from.backup: latest, and that is not there"
+                ? nil : "requires spec.restore.from.backup; set it to latest"
         },
         .error(
             "spec.backup.continuous.enabled",
@@ -336,12 +356,12 @@ extension EtcdCluster {
                 at: "spec.backup",
                 "!has(self.continuous) || !self.continuous.enabled || (has(self.store) "
                     + "&& (has(self.store.file) || has(self.store.s3)))",
-                says: "changes are saved in a store"
+                says: "continuous.enabled requires store.file or store.s3"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
             return backup.continuous.isEnabled && !backup.store.isThere
-                ? "what is saved needs a place: set spec.backup.store.file.path or "
+                ? "requires a backup store; set spec.backup.store.file.path or "
                     + "spec.backup.store.s3" : nil
         },
     ]
@@ -354,12 +374,12 @@ extension EtcdCluster {
                 at: "spec.backup",
                 "!has(self.verify) || self.verify.schedule == '' || (has(self.store) "
                     + "&& (has(self.store.file) || has(self.store.s3)))",
-                says: "what is restored is in a store"
+                says: "verify.schedule requires store.file or store.s3"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
             return backup.drillSchedule != nil && !backup.store.isThere
-                ? "there is nothing to restore: set spec.backup.store.file.path or "
+                ? "requires a backup store; set spec.backup.store.file.path or "
                     + "spec.backup.store.s3" : nil
         },
         .error(
@@ -368,11 +388,11 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.backup.store",
                 "!has(self.file) || !has(self.s3)",
-                says: "a backup goes to one store: file or s3"
+                says: "file and s3 are mutually exclusive"
             )
         ) { subject in
             subject.has("spec.backup.store.s3") && subject.has("spec.backup.store.file")
-                ? "backups go to one store, and spec.backup.store.file is another; remove one" : nil
+                ? "must not be set together with spec.backup.store.file; remove one of them" : nil
         },
         .error(
             "spec.backup.store.file",
@@ -380,11 +400,11 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.backup.store.file",
                 "has(self.path)",
-                says: "a file store needs a path"
+                says: "path is required"
             )
         ) { subject in
             subject.has("spec.backup.store.file") && !subject.has("spec.backup.store.file.path")
-                ? "path is required: the folder that backups go to" : nil
+                ? "path is required; set it to the directory to store backups in" : nil
         },
         .error(
             "spec.backup.store.s3",
@@ -393,7 +413,7 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.backup.store.s3",
                 "has(self.bucket) && has(self.region) && self.bucket != '' && self.region != ''",
-                says: "an s3 store needs a bucket and a region"
+                says: "bucket and region are required"
             )
         ) { subject in
             guard subject.has("spec.backup.store.s3") else { return nil }
@@ -408,17 +428,18 @@ extension EtcdCluster {
                 at: "spec.backup",
                 "self.schedule == '' || (has(self.store) && (has(self.store.file) || "
                     + "has(self.store.s3)))",
-                says: "a schedule needs a store"
+                says: "schedule requires store.file or store.s3"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
             return backup.schedule != nil && !backup.store.isThere
-                ? "backups need a place: set spec.backup.store.file.path or spec.backup.store.s3"
+                ? "requires a backup store; set spec.backup.store.file.path or "
+                    + "spec.backup.store.s3"
                 : nil
         },
         .warning("spec.backup.store.file.path") { subject in
             let folder = subject.cluster.spec.backup.store.folder ?? ""
-            return folder.hasPrefix("/tmp/") ? "what is in /tmp may be gone after a restart" : nil
+            return folder.hasPrefix("/tmp/") ? "backups in /tmp may be lost on reboot" : nil
         },
     ]
 }

@@ -11,12 +11,12 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.engine",
                 "self.type == 'embedded' || !has(self.embedded)",
-                says: "embedded is for type embedded"
+                says: "embedded may only be set when type is embedded"
             )
         ) { subject in
             guard subject.has("spec.engine.embedded"), case .etcd = subject.cluster.spec.engine
             else { return nil }
-            return "is for spec.engine.type embedded, and the type is etcd; remove one of the two"
+            return "must not be set when spec.engine.type is etcd; remove this field or the type"
         },
         .error(
             "spec.engine.etcd",
@@ -24,13 +24,13 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.engine",
                 "self.type == 'etcd' || !has(self.etcd)",
-                says: "etcd is for type etcd"
+                says: "etcd may only be set when type is etcd"
             )
         ) { subject in
             guard subject.has("spec.engine.etcd"), case .embedded = subject.cluster.spec.engine
             else { return nil }
-            return "is for spec.engine.type etcd, and the type is embedded; set the type or remove "
-                + "this"
+            return "must not be set when spec.engine.type is embedded; set the type to etcd or "
+                + "remove this field"
         },
         .error(
             "spec.engine.etcd.binary",
@@ -38,11 +38,12 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.engine",
                 "self.type != 'etcd' || (has(self.etcd) && has(self.etcd.binary))",
-                says: "etcd.binary is required for type etcd: the path of an etcd program"
+                says: "etcd.binary is required when type is etcd"
             )
         ) { subject in
             guard case .etcd(_, binary: "") = subject.cluster.spec.engine else { return nil }
-            return "is required for spec.engine.type etcd: the path of an etcd program"
+            return "is required when spec.engine.type is etcd; set it to the path of an etcd "
+                + "binary"
         },
     ]
 
@@ -55,14 +56,16 @@ extension EtcdCluster {
                 at: "spec",
                 "!has(self.auth) || !has(self.auth.credentialsFile) "
                     + "|| (has(self.engine) && self.engine.type == 'etcd')",
-                says: "auth.credentialsFile is for engine type etcd: embedded members ask nobody"
+                says: "auth.credentialsFile requires engine type etcd: embedded members do not "
+                    + "support authentication"
             )
         ) { subject in
             guard subject.cluster.spec.auth.credentialsFile != nil,
                 case .embedded = subject.cluster.spec.engine
             else { return nil }
-            return "is for spec.engine.type etcd, as embedded members let everybody in; if that "
-                + "may be, `etcdctl auth disable` and remove this first"
+            return "requires spec.engine.type etcd, because embedded members do not support "
+                + "authentication; to run without it, first run `etcdctl auth disable` and remove "
+                + "this field"
         }
     ]
 
@@ -119,34 +122,34 @@ extension EtcdCluster {
         .warning("spec.replicas") { subject in
             let replicas = subject.cluster.spec.replicas
             if replicas == 0 {
-                return "0 stops all members: nobody is served, and the data is kept"
+                return "0 stops all members: the cluster is unavailable, but its data is kept"
             }
             guard replicas.isMultiple(of: 2) else { return nil }
-            return "\(replicas) members survive no more failures than \(replicas - 1); an odd "
-                + "number is better"
+            return "\(replicas) members tolerate no more failures than \(replicas - 1); use an odd "
+                + "number"
         },
         .warning("spec.storage.quota") { subject in
             let quota = subject.cluster.spec.storage.quota
             guard quota > Quantity(bytes: 8 << 30) else { return nil }
-            return "\(quota) is more than the 8Gi up to which etcd is commonly used; starting and "
-                + "copying a member takes long"
+            return "\(quota) exceeds etcd's suggested maximum of 8Gi; starting a member and "
+                + "sending it a snapshot will be slow"
         },
         .warning("spec.settings.maxRequestBytes") { subject in
             let size = subject.cluster.spec.settings.maxRequestBytes
             guard size > Quantity(bytes: 10 << 20) else { return nil }
-            return "requests above 10Mi delay heartbeats and may cost the leader its place"
+            return "requests above 10Mi delay heartbeats and may trigger leader elections"
         },
         .warning("spec.network.address") { subject in
             let address = subject.cluster.spec.network.address
             guard !address.hasPrefix("127.") else { return nil }
-            return "without TLS and authentication, whoever reaches \(address) can read and change "
-                + "everything"
+            return "without TLS and authentication, any client that can reach \(address) can read "
+                + "and modify all data"
         },
         .warning("spec.network.basePort") { subject in
             let port = subject.cluster.spec.network.basePort
             guard (32_768...60_999).contains(port) else { return nil }
-            return "\(port) lies where Linux usually takes ports for outgoing connections, so a "
-                + "member may find its port in use after a restart; better below 32768"
+            return "\(port) is in the default ephemeral port range of Linux, so a member may find "
+                + "its port in use after a restart; use a port below 32768"
         },
     ]
 }

@@ -1,11 +1,11 @@
 extension EtcdCluster {
     /// As far as this version acts on it.
     package static let schema = Schema<EtcdCluster>(
-        summary: "An etcd cluster: what it should be like, and what it is like.",
+        summary: "EtcdCluster describes the desired and observed state of an etcd cluster.",
         groups: groups + backupGroups,
         fields: metadataFields(
             name: maxNameLength,
-            "The cluster's name, unique within its namespace; members are called <name>-<number>."
+            "Name of the cluster, unique within its namespace. Members are named <name>-<number>."
         ) + specFields + backupFields + continuousFields
             + restoreFields,
         refusals: refusals,
@@ -17,46 +17,57 @@ extension EtcdCluster {
     )
 
     private static let groups = [
-        FieldGroup("metadata", "Who the cluster is."),
-        FieldGroup("spec", "What the cluster should be like. Every field has a default."),
-        FieldGroup("spec.engine", "What runs as a member."),
+        FieldGroup("metadata", "Standard object metadata."),
+        FieldGroup("spec", "Desired state of the cluster. Every field has a default."),
+        FieldGroup("spec.engine", "The etcd implementation that members run."),
         FieldGroup(
             "spec.engine.embedded",
             isAlternative: true,
-            "For type embedded: the member that comes with the operator."
+            "Options for type embedded, which runs the etcd-member binary shipped with the "
+                + "operator."
         ),
-        FieldGroup("spec.engine.etcd", isAlternative: true, "For type etcd: upstream etcd."),
+        FieldGroup(
+            "spec.engine.etcd",
+            isAlternative: true,
+            "Options for type etcd, which runs an upstream etcd binary."
+        ),
         FieldGroup(
             "spec.adopt",
             isAlternative: true,
-            "A cluster that somebody else has started on this machine, and that becomes this one. "
-                + "Members of ours join it, one at a time, and one of the others leaves for each."
+            "Adopts an unmanaged etcd cluster that is running on this machine. Managed members "
+                + "join one at a time, and one unmanaged member is removed for each."
         ),
-        FieldGroup("spec.storage", "Where and how much a member stores."),
-        FieldGroup("spec.settings", "How members behave."),
+        FieldGroup("spec.storage", "Location and size limit of each member's data."),
+        FieldGroup("spec.settings", "etcd settings applied to every member."),
         FieldGroup(
             "spec.settings.autoCompaction",
-            "When members drop old history without anybody asking for it. Who writes much and "
-                + "never compacts fills the quota with history."
+            "Automatic compaction of the key history. Without compaction, the history of a "
+                + "write-heavy cluster eventually fills the storage quota."
         ),
-        FieldGroup("spec.network", "Where members listen."),
-        FieldGroup("spec.auth", "Users and passwords of etcd."),
-        FieldGroup("spec.healing", "When a member counts as failed, and what is done about it."),
+        FieldGroup("spec.network", "Address and ports that members listen on."),
+        FieldGroup("spec.auth", "Credentials for a cluster that has etcd authentication enabled."),
+        FieldGroup("spec.healing", "Failure detection and automatic repair."),
         FieldGroup(
             "spec.healing.quorumLoss",
-            "When the data of a majority of the members is lost for good."
+            "Recovery after a majority of the members have permanently lost their data."
         ),
         FieldGroup(
             "spec.healing.dataLoss",
-            "When the data of all members is lost for good, and there are backups."
+            "Restore from backup after all members have permanently lost their data."
         ),
-        FieldGroup("spec.maintenance", "What is done now and then, though nothing has failed."),
+        FieldGroup(
+            "spec.maintenance",
+            "Periodic maintenance: defragmentation and consistency checks."
+        ),
         FieldGroup(
             "spec.maintenance.defragment",
-            "When a member's database is written anew to give back free space, one member after "
-                + "the other. Both thresholds must be exceeded."
+            "Scheduled defragmentation, which reclaims free space in the database file, one member "
+                + "at a time. A member is defragmented only if both thresholds are exceeded."
         ),
-        FieldGroup("spec.upgrade", "What comes before members get another version of etcd."),
+        FieldGroup(
+            "spec.upgrade",
+            "Precautions taken before members are upgraded to another etcd version."
+        ),
     ]
 
     private static let refusals =
@@ -72,23 +83,24 @@ extension EtcdCluster {
         + [
             FieldRefusal(
                 "spec.auth.enabled",
-                "users are the cluster's own: `etcdctl auth enable` asks for them from then on; "
-                    + "remove this, and name one for the operator in spec.auth.credentialsFile"
+                "authentication is managed in etcd itself; remove this field, run `etcdctl auth "
+                    + "enable`, and give the operator a user in spec.auth.credentialsFile"
             ),
             FieldRefusal(
                 "spec.maintenance.window",
-                "only defragmentation waits for a quiet time, and spec.maintenance.defragment."
-                    + "schedule names that; edits are rolled out when you make them"
+                "maintenance windows are not supported; use spec.maintenance.defragment.schedule "
+                    + "to schedule defragmentation (spec changes are always rolled out "
+                    + "immediately)"
             ),
             FieldRefusal(
                 "spec.storage.walPath",
-                "a member's log stays in its data directory; put whole members on the faster disk "
-                    + "with spec.storage.paths"
+                "a separate WAL directory is not supported; use spec.storage.paths to put the "
+                    + "whole data directory on the faster disk"
             ),
             FieldRefusal(
                 "spec.backup.maxAge",
                 severity: .warning,
-                "is spec.backup.objectives.rpo by now; what this says is not used"
+                "deprecated and ignored; use spec.backup.objectives.rpo"
             ),
         ]
 
@@ -100,109 +112,113 @@ extension EtcdCluster {
             "spec.replicas",
             \.spec.replicas,
             in: 0...9,
-            "Voting members wanted. Odd numbers are best: 3 survive the loss of one member, 5 of "
-                + "two. 0 stops all members and keeps their data."
+            "Desired number of voting members. Use an odd number: 3 members tolerate one failure, "
+                + "5 tolerate two. 0 stops all members and keeps their data."
         ),
         .choice(
             "spec.engine.type",
             optional: \.spec.engineType,
             ["embedded", "etcd"],
-            "embedded: the etcd-compatible member that comes with the operator. etcd: an upstream "
-                + "etcd binary."
+            "Engine type. embedded runs the etcd-compatible etcd-member binary shipped with the "
+                + "operator. etcd runs an upstream etcd binary."
         ),
         .choice(
             "spec.engine.embedded.compatibility",
             optional: \.spec.embeddedCompatibility,
             ["3.5"],
-            "The minor version of etcd that members announce to clients and peers."
+            "The etcd minor version that members report to clients and peers."
         ),
         .text(
             "spec.engine.etcd.version",
             optional: \.spec.etcdVersion,
             .version,
-            "The version that the program must have, 3.5.1 or any of 3.5. Change it when you "
-                + "install another one at the same path."
+            "Version that the binary must report: an exact release such as 3.5.1, or 3.5 for any "
+                + "patch release. Change it after installing another version at the same path."
         ),
         .text(
             "spec.engine.etcd.binary",
             optional: \.spec.etcdBinary,
             .path,
-            "The etcd program, such as /usr/bin/etcd. A relative path starts at the file's folder."
+            "Path to the etcd binary, such as /usr/bin/etcd. A relative path is resolved against "
+                + "the directory of the spec file."
         ),
         .text(
             "spec.adopt.endpoint",
             optional: \.spec.adopt,
             .endpoint,
-            "The client URL of any of its members; the others are found by it."
+            "Client URL of any member of the cluster to adopt. The other members are discovered "
+                + "through it."
         ),
         .quantity(
             "spec.storage.quota",
             \.spec.storage.quota,
             in: Quantity(bytes: 16 << 20)...Quantity(bytes: 128 << 30),
-            "How large a member's database may grow before it accepts no more writes."
+            "Maximum size of a member's database. The cluster rejects writes once it is exceeded."
         ),
         .paths(
             "spec.storage.paths",
             \.spec.storage.paths,
             atMost: 9,
-            "Folders on different disks that members are spread over, so that a disk that is lost "
-                + "takes few of them with it. They must be there; better below a mount point than "
-                + "the mount point itself. Without any, members store in the state directory. "
-                + "Members on one disk give no disk redundancy."
+            "Directories on separate disks to spread the members across, so that a disk failure "
+                + "affects as few members as possible. They must already exist; prefer a "
+                + "subdirectory of a mount point to the mount point itself. Defaults to the state "
+                + "directory. Members that share a disk have no disk redundancy."
         ),
         .duration(
             "spec.settings.heartbeatInterval",
             \.spec.settings.heartbeatInterval,
             in: .milliseconds(5)...(.seconds(10)),
             step: .milliseconds(1),
-            "How often a leader shows that it lives; about the round-trip time between members."
+            "Interval between leader heartbeats. Set it to about the round-trip time between "
+                + "members."
         ),
         .duration(
             "spec.settings.electionTimeout",
             \.spec.settings.electionTimeout,
             in: .milliseconds(50)...(.seconds(50)),
             step: .milliseconds(1),
-            "How long members do without a leader before they elect another; at least five "
-                + "heartbeat intervals."
+            "How long a follower waits without hearing from the leader before it starts an "
+                + "election. Must be at least five times heartbeatInterval."
         ),
         .integer(
             "spec.settings.snapshotCount",
             \.spec.settings.snapshotCount,
             in: 1...1_000_000_000,
-            "Applied log entries between two snapshots of the log."
+            "Number of applied Raft log entries between snapshots."
         ),
         .quantity(
             "spec.settings.maxRequestBytes",
             \.spec.settings.maxRequestBytes,
             in: Quantity(bytes: 4 << 10)...Quantity(bytes: 64 << 20),
-            "The largest request that a member accepts from a client."
+            "Maximum size of a client request."
         ),
         .choice(
             "spec.settings.autoCompaction.mode",
             \.spec.settings.autoCompaction.mode,
-            "Disabled: clients see to it, as Kubernetes does. Periodic: what is older than "
-                + "retention goes. Revision: all but the last revisions go."
+            "Compaction mode. Disabled leaves compaction to clients, such as the Kubernetes API "
+                + "server. Periodic discards history older than retention. Revision keeps only the "
+                + "number of revisions set in revisions."
         ),
         .duration(
             "spec.settings.autoCompaction.retention",
             \.spec.settings.autoCompaction.retention,
             in: .seconds(1)...(.seconds(365 * 86_400)),
             step: .seconds(1),
-            "For mode Periodic: how long history is kept."
+            "How long history is kept in mode Periodic."
         ),
         .integer(
             "spec.settings.autoCompaction.revisions",
             \.spec.settings.autoCompaction.revisions,
             in: 1...1_000_000_000_000,
-            "For mode Revision: how many revisions are kept."
+            "Number of revisions kept in mode Revision."
         ),
         .texts(
             "spec.settings.extraArgs",
             \.spec.settings.extraArgs,
             keys: .flagName,
             values: .any,
-            "Further flags of the member, by name without dashes: {max-txn-ops: \"256\"}. Flags "
-                + "that the operator sets itself are refused.",
+            "Additional member flags, keyed by name without the leading dashes, such as "
+                + "{max-txn-ops: \"256\"}. Flags that the operator manages are rejected.",
             encode: { $0.map { ($0.name, $0.value) } },
             decode: { $0.map { ClusterSpec.Argument(name: $0.key, value: $0.value) } },
             refusal: ManagedFlags.rule
@@ -211,92 +227,95 @@ extension EtcdCluster {
             "spec.network.address",
             \.spec.network.address,
             .address,
-            "The address of this machine on which members listen for clients and for each other."
+            "IP address of this machine that members listen on for client and peer traffic."
         ),
         .integer(
             "spec.network.basePort",
             \.spec.network.basePort,
             in: 0...65_500,
-            "The first of the twenty ports that members listen on, two for each at a time. 0: a "
-                + "free block is picked once and kept."
+            "First port of the block of 20 ports reserved for the cluster. Each member uses two. "
+                + "If 0, the operator picks a free block once and keeps it."
         ),
         .text(
             "spec.auth.credentialsFile",
             optional: \.spec.auth.credentialsFile,
             .path,
-            "A file that only its owner may read, with one line NAME:PASSWORD: a user with the "
-                + "role root, who the operator is to an etcd with `auth enable`. Without it such "
-                + "members are only started and watched. A new password goes there right after "
-                + "it was changed."
+            "Path to a file with one line, NAME:PASSWORD, for an etcd user with the root role. "
+                + "Only the file's owner may have read access. The operator authenticates as this "
+                + "user after `etcdctl auth enable`; without it, the operator can only start and "
+                + "monitor such members. Update the file immediately after changing the password."
         ),
         .duration(
             "spec.healing.unhealthyAfter",
             \.spec.healing.unhealthyAfter,
             in: .seconds(1)...(.seconds(3600)),
             step: .seconds(1),
-            "How long a member must fail its health checks before it counts as unhealthy. While a "
-                + "majority serves without it, it is then restarted, once."
+            "How long a member must fail health checks before it is considered unhealthy. It is "
+                + "then restarted once, provided that a majority is healthy without it."
         ),
         .duration(
             "spec.healing.replaceAfter",
             \.spec.healing.replaceAfter,
             in: .seconds(1)...(.seconds(86_400)),
             step: .seconds(1),
-            "How long a member must have been unable to serve before another takes its place. One "
-                + "whose data is lost or damaged is replaced at once."
+            "How long a member must be unavailable before it is replaced. A member whose data is "
+                + "lost or corrupt is replaced immediately."
         ),
         .duration(
             "spec.healing.learnerTimeout",
             \.spec.healing.learnerTimeout,
             in: .seconds(10)...(.seconds(86_400)),
             step: .seconds(1),
-            "How long a new member may take without any progress before it is given up and another "
-                + "one is tried."
+            "How long a new member may make no progress before it is removed and another one is "
+                + "added instead."
         ),
         .choice(
             "spec.healing.quorumLoss.policy",
             \.spec.healing.quorumLoss.policy,
-            "Automatic: the cluster is built anew from the survivor that knows most. Manual: the "
-                + "same, when you say so. Never: nothing is done."
+            "Recovery policy. Automatic rebuilds the cluster from the most up-to-date surviving "
+                + "member. Manual does so only when you set the annotation "
+                + "etcd-operator.dev/recover-cluster to the cluster ID. Never disables recovery."
         ),
         .duration(
             "spec.healing.quorumLoss.after",
             \.spec.healing.quorumLoss.after,
             in: .seconds(1)...(.seconds(86_400)),
             step: .seconds(1),
-            "How long the majority must have been lost before."
+            "How long the majority must have been lost before recovery begins."
         ),
         .choice(
             "spec.healing.dataLoss.policy",
             \.spec.healing.dataLoss.policy,
-            "Automatic: the cluster is put back to its newest backup, and so is one whose files "
-                + "are lost with all that the operator knew of it. Manual: the same, when you say "
-                + "so with spec.restore. Never: nothing is done; a new cluster begins empty."
+            "Restore policy. Automatic restores the latest backup, even if the cluster record was "
+                + "lost along with the data. Manual restores only when you set spec.restore. Never "
+                + "does not restore, and a new cluster starts empty."
         ),
         .duration(
             "spec.healing.dataLoss.after",
             \.spec.healing.dataLoss.after,
             in: .seconds(1)...(.seconds(86_400)),
             step: .seconds(1),
-            "How long all data must have been lost before."
+            "How long all data must have been lost before the restore begins."
         ),
         .schedule(
             "spec.maintenance.defragment.schedule",
             \.spec.maintenance.defragment.schedule,
-            "When members are looked at, as a cron expression in UTC: minute, hour, day of the "
-                + "month, month, day of the week. Empty: never."
+            "When to check the members against the thresholds, as a cron expression in UTC "
+                + "(minute, hour, day of month, month, day of week). If empty, scheduled "
+                + "defragmentation is disabled."
         ),
         .quantity(
             "spec.maintenance.defragment.freeSpaceAbove",
             \.spec.maintenance.defragment.freeSpaceAbove,
             in: Quantity(bytes: 0)...Quantity(bytes: 128 << 30),
-            "How much of a database's file must be free."
+            "Defragment only if the free space in the database file exceeds this size."
         ),
         .number(
             "spec.maintenance.defragment.ratioAbove",
             \.spec.maintenance.defragment.ratioAbove,
             in: 0...1,
-            "Which share of a database's file must be free, from 0 to 1."
+            "Defragment only if the free space exceeds this fraction of the database file, from 0 "
+                + "to 1."
         ),
         .duration(
             "spec.maintenance.hashCheck",
@@ -304,34 +323,35 @@ extension EtcdCluster {
             in: .seconds(10)...(.seconds(86_400)),
             step: .seconds(1),
             orZero: true,
-            "How often the members' data are compared, by a hash at a revision that all of them "
-                + "have. 0: never."
+            "Interval between consistency checks, which compare the members' data hashes at a "
+                + "common revision. 0 disables them."
         ),
         .choice(
             "spec.upgrade.backupFirst",
             \.spec.upgrade.backupFirst,
-            "What comes before an edit of spec.engine, spec.network or spec.restartedAt reaches "
-                + "the members. "
-                + "Required: a backup that was taken after the edit, where there is a store. "
-                + "Never: nothing, which also helps where the store fails and the edit cannot wait."
+            "Whether to take a backup before rolling out a change to spec.engine, spec.network or "
+                + "spec.restartedAt. Required waits for a backup taken after the change, if a "
+                + "backup store is configured. Never skips the backup; use it when the backup "
+                + "store is failing and the change cannot wait."
         ),
         .boolean(
             "spec.paused",
             \.spec.paused,
-            "true: the operator watches and reports, and changes nothing."
+            "If true, the operator keeps reporting status but makes no changes to the cluster."
         ),
         .text(
             "spec.restartedAt",
             optional: \.spec.restartedAt,
             .any,
-            "Any text, most often the time. Another one restarts all members, with the engine's "
-                + "program as it is installed by then: `etcd-operator rollout restart` writes it."
+            "Arbitrary string, usually a timestamp. Changing it restarts all members with the "
+                + "currently installed engine binary. Set by `etcd-operator rollout restart`."
         ),
         .choice(
             "spec.deletionPolicy",
             \.spec.deletionPolicy,
-            "What happens when the spec disappears. Retain: members run on, data stays. Delete: "
-                + "after a delay members are stopped and their data goes to the trash."
+            "What happens to the cluster when its spec is removed. Retain leaves the members "
+                + "running and keeps their data. Delete stops the members after a grace period and "
+                + "moves their data to the trash."
         ),
     ]
 }

@@ -2,71 +2,113 @@ extension EtcdCluster {
     /// What the operator reports of a cluster, group by group.
     static let statusFields: [StatusField] = [
         overview, conditions, members, work,
-        restore(StatusField("status.restore", .object, "What became of the last spec.restore.")),
+        restore(StatusField("status.restore", .object, "Status of the most recent spec.restore.")),
         restore(
             StatusField(
                 "status.restores",
                 .list(key: "id"),
-                "The last ten restores that were begun, newest first."
+                "The last ten restores that were started, newest first."
             )
         ),
     ].flatMap(\.self)
 
     private static let work = [
-        StatusField("status.plan", .object, "What the operator does next."),
-        StatusField("status.plan.next", .text, "The next step, when there is one."),
-        StatusField("status.plan.reason", .text, "Why."),
-        StatusField("status.plan.waitingFor", .text, "What has to happen before."),
+        StatusField("status.plan", .object, "The operator's next action."),
+        StatusField("status.plan.next", .text, "The next step, if any."),
+        StatusField("status.plan.reason", .text, "Reason for the current plan."),
+        StatusField(
+            "status.plan.waitingFor",
+            .text,
+            "What the operator is waiting for before it continues."
+        ),
         StatusField(
             "status.plan.blockedBy",
             .text,
-            "What forbids it, in one word; the conditions say more."
+            "One-word reason why the operator is blocked. See the conditions for details."
         ),
-        StatusField("status.backup", .object, "The backups, where there are any."),
-        StatusField("status.backup.store", .text, "Where they are."),
-        StatusField("status.backup.count", .integer, "How many there are."),
-        StatusField("status.backup.last", .text, "The name of the newest."),
-        StatusField("status.backup.time", .time, "When that was begun."),
-        StatusField("status.backup.revision", .integer, "The last revision that it holds."),
-        StatusField("status.backup.size", .integer, "Bytes that it takes in the store."),
-        StatusField("status.backup.next", .time, "When the next one is due."),
-        StatusField("status.backup.underWay", .text, "What is being done, while something is."),
-        StatusField("status.backup.message", .text, "Why the last try had no success."),
-        StatusField("status.backup.log", .object, "What can be gone back to besides backups."),
-        StatusField("status.backup.log.first", .integer, "Every revision from this one on."),
-        StatusField("status.backup.log.revision", .integer, "To this one."),
-        StatusField("status.backup.log.time", .time, "All that there was at this time is saved."),
+        StatusField("status.backup", .object, "Status of the cluster's backups, if any."),
+        StatusField("status.backup.store", .text, "Location of the backup store."),
+        StatusField("status.backup.count", .integer, "Number of backups in the store."),
+        StatusField("status.backup.last", .text, "Name of the latest backup."),
+        StatusField("status.backup.time", .time, "Time at which the latest backup started."),
+        StatusField(
+            "status.backup.revision",
+            .integer,
+            "Last revision included in the latest backup."
+        ),
+        StatusField(
+            "status.backup.size",
+            .integer,
+            "Size of the latest backup in the store, in bytes."
+        ),
+        StatusField("status.backup.next", .time, "Time of the next scheduled backup."),
+        StatusField("status.backup.underWay", .text, "Backup operation in progress, if any."),
+        StatusField("status.backup.message", .text, "Why the last backup attempt failed."),
+        StatusField(
+            "status.backup.log",
+            .object,
+            "Status of the delta log written by continuous backup."
+        ),
+        StatusField(
+            "status.backup.log.first",
+            .integer,
+            "First revision that can be restored from the delta log."
+        ),
+        StatusField(
+            "status.backup.log.revision",
+            .integer,
+            "Last revision that can be restored from the delta log."
+        ),
+        StatusField("status.backup.log.time", .time, "Time up to which all changes are saved."),
         StatusField(
             "status.backup.log.message",
             .text,
-            "What keeps the rest from being saved, or for a day why something before it is missing."
+            "Why newer changes are not being saved. For one day after a gap in the delta log, "
+                + "gives the cause of the gap."
         ),
         StatusField(
             "status.backup.recoverable",
             .object,
-            "The first and the last state that can be gone back to."
+            "Range of points in time that can be restored."
         ),
-        StatusField("status.backup.recoverable.from", .object, "The first."),
-        StatusField("status.backup.recoverable.from.revision", .integer, "Its revision."),
-        StatusField("status.backup.recoverable.from.time", .time, "When it was saved."),
-        StatusField("status.backup.recoverable.to", .object, "The last."),
-        StatusField("status.backup.recoverable.to.revision", .integer, "Its revision."),
+        StatusField("status.backup.recoverable.from", .object, "Earliest restorable point."),
+        StatusField(
+            "status.backup.recoverable.from.revision",
+            .integer,
+            "Earliest restorable revision."
+        ),
+        StatusField(
+            "status.backup.recoverable.from.time",
+            .time,
+            "Time at which the earliest restorable revision was saved."
+        ),
+        StatusField("status.backup.recoverable.to", .object, "Latest restorable point."),
+        StatusField(
+            "status.backup.recoverable.to.revision",
+            .integer,
+            "Latest restorable revision."
+        ),
         StatusField(
             "status.backup.recoverable.to.time",
             .time,
-            "All that there was at this time is saved."
+            "Time up to which all changes are saved."
         ),
         StatusField(
             "status.backup.drill",
             .object,
-            "The last restore that was made only to see whether there could be one."
+            "Result of the last restore drill."
         ),
-        StatusField("status.backup.drill.time", .time, "When it was begun."),
-        StatusField("status.backup.drill.message", .text, "What was restored, or why it failed."),
+        StatusField("status.backup.drill.time", .time, "Time at which the drill started."),
+        StatusField(
+            "status.backup.drill.message",
+            .text,
+            "What the drill restored, or why it failed."
+        ),
         StatusField(
             "status.backup.drill.seconds",
             .integer,
-            "How long it took until a member had served what was saved, when it passed."
+            "Seconds until a temporary member served the restored data. Set only if the drill "
+                + "passed."
         ),
     ]
 
@@ -77,57 +119,63 @@ extension EtcdCluster {
         }
         return [
             group,
-            field("id", .text, "Its id."),
-            field("phase", .text, words(RestoreStatus.Phase.allCases.map(\.rawValue))),
-            field("message", .text, "Where it came from, what is done, or why it failed."),
-            field("time", .time, "Since when."),
+            field("id", .text, "ID of the restore."),
+            field(
+                "phase",
+                .text,
+                words("Phase of the restore", RestoreStatus.Phase.allCases.map(\.rawValue))
+            ),
+            field("message", .text, "Source of the restore, its progress, or why it failed."),
+            field("time", .time, "Time at which the restore entered this phase."),
             field(
                 "revision",
                 .integer,
-                "What the cluster went on from, before revisions were raised."
+                "Revision that was restored, before the revision was bumped."
             ),
             field(
                 "authAsOf",
                 .time,
-                "When that was taken: users, roles and passwords are what they were then."
+                "Point in time that the restored users, roles and passwords date from."
             ),
-            field("seconds", .integer, "How long it took until the cluster served again."),
+            field("seconds", .integer, "Seconds until the cluster was available again."),
         ]
     }
 
     private static let overview = [
-        StatusField("status", .object, "What the operator last saw."),
+        StatusField("status", .object, "Most recently observed state of the cluster."),
         StatusField(
             "status.phase",
             .text,
-            "One word for people, such as Running; programs read the conditions."
+            "One-word summary for display, such as Running. Automation should use the conditions "
+                + "instead."
         ),
         StatusField(
             "status.observedGeneration",
             .integer,
-            "The metadata.generation of which the status speaks."
+            "The metadata.generation that this status reflects."
         ),
-        StatusField("status.updated", .time, "Since when all of this is so."),
-        StatusField("status.clusterID", .text, "etcd's cluster id in hexadecimal."),
+        StatusField("status.updated", .time, "Time at which the status last changed."),
+        StatusField("status.clusterID", .text, "etcd cluster ID, in hexadecimal."),
         StatusField(
             "status.incarnation",
             .integer,
-            "Counts how often the cluster was built anew from a backup or a survivor; from 1."
+            "Starts at 1 and increases each time the cluster is restored from a backup or "
+                + "recovered from a surviving member."
         ),
-        StatusField("status.leader", .text, "The name of the leading member."),
-        StatusField("status.revision", .integer, "The newest revision of the keys."),
-        StatusField("status.dbSize", .integer, "Bytes of the largest member's database."),
+        StatusField("status.leader", .text, "Name of the current leader."),
+        StatusField("status.revision", .integer, "Latest revision of the key-value store."),
+        StatusField("status.dbSize", .integer, "Size of the largest member database, in bytes."),
         StatusField(
             "status.version",
             .text,
-            "The lowest version of etcd that a member announces."
+            "Lowest etcd version reported by any member."
         ),
-        StatusField("status.replicas", .integer, "How many members there are."),
-        StatusField("status.readyReplicas", .integer, "How many of them serve."),
+        StatusField("status.replicas", .integer, "Number of members."),
+        StatusField("status.readyReplicas", .integer, "Number of healthy members."),
         StatusField(
             "status.endpoints",
             .texts,
-            "Where clients connect, in the order of the members."
+            "Client URLs, in member order."
         ),
     ]
 
@@ -135,33 +183,38 @@ extension EtcdCluster {
         StatusField(
             "status.conditions",
             .list(key: "type"),
-            "Judgements: "
+            "Current conditions of the cluster. Types: "
                 + Condition.Kind.allCases.map(\.rawValue).joined(separator: ", ") + "."
         ),
-        StatusField("status.conditions.type", .text, isRequired: true, "What is judged."),
+        StatusField("status.conditions.type", .text, isRequired: true, "Type of the condition."),
         StatusField(
             "status.conditions.status",
             .choice(Condition.Status.allCases.map(\.rawValue)),
             isRequired: true,
-            "Whether it holds."
+            "Status of the condition: True, False or Unknown."
         ),
         StatusField(
             "status.conditions.reason",
             .text,
             isRequired: true,
-            "Why, as one word that programs may compare."
+            "Machine-readable CamelCase reason for the status."
         ),
-        StatusField("status.conditions.message", .text, isRequired: true, "Why, for people."),
+        StatusField(
+            "status.conditions.message",
+            .text,
+            isRequired: true,
+            "Human-readable explanation of the status."
+        ),
         StatusField(
             "status.conditions.lastTransitionTime",
             .time,
             isRequired: true,
-            "Since when the judgement is this one."
+            "Last time the condition changed from one status to another."
         ),
         StatusField(
             "status.conditions.observedGeneration",
             .integer,
-            "The metadata.generation that was judged."
+            "The metadata.generation that the condition was evaluated for."
         ),
     ]
 
@@ -169,35 +222,51 @@ extension EtcdCluster {
         StatusField(
             "status.members",
             .list(key: "name"),
-            "The members, in the order of their numbers."
+            "Status of each member, ordered by member number."
         ),
         StatusField(
             "status.members.name",
             .text,
             isRequired: true,
-            "<cluster>-<number>; numbers are never used again."
+            "Name of the member, <cluster>-<number>. Numbers are never reused."
         ),
-        StatusField("status.members.id", .text, "etcd's member id in hexadecimal."),
+        StatusField("status.members.id", .text, "etcd member ID, in hexadecimal."),
         StatusField(
             "status.members.role",
             .text,
-            words(MemberStatus.Role.allCases.map(\.rawValue))
+            words("Raft role of the member", MemberStatus.Role.allCases.map(\.rawValue))
         ),
         StatusField(
             "status.members.health",
             .text,
-            words(MemberStatus.Health.allCases.map(\.rawValue))
+            words("Health of the member", MemberStatus.Health.allCases.map(\.rawValue))
         ),
-        StatusField("status.members.message", .text, "Why the health is what it is."),
-        StatusField("status.members.since", .time, "Since when the health is what it is."),
-        StatusField("status.members.version", .text, "The version of etcd that it announces."),
-        StatusField("status.members.dbSize", .integer, "Bytes of its database."),
-        StatusField("status.members.revision", .integer, "The newest revision that it has."),
-        StatusField("status.members.slot", .integer, "Which pair of ports it has, from 0."),
-        StatusField("status.members.restarts", .integer, "How often it was started again."),
-        StatusField("status.members.processID", .integer, "Its process, while it runs."),
-        StatusField("status.members.clientURL", .text, "Where it serves clients."),
-        StatusField("status.members.peerURL", .text, "Where it talks to other members."),
+        StatusField("status.members.message", .text, "Explanation of the member's health."),
+        StatusField(
+            "status.members.since",
+            .time,
+            "Time at which the member's health last changed."
+        ),
+        StatusField("status.members.version", .text, "etcd version reported by the member."),
+        StatusField("status.members.dbSize", .integer, "Size of the member's database, in bytes."),
+        StatusField("status.members.revision", .integer, "Latest revision on the member."),
+        StatusField(
+            "status.members.slot",
+            .integer,
+            "Index of the member's port pair in the cluster's port block, starting at 0."
+        ),
+        StatusField(
+            "status.members.restarts",
+            .integer,
+            "Number of times the member has been restarted."
+        ),
+        StatusField(
+            "status.members.processID",
+            .integer,
+            "Process ID of the member, while it is running."
+        ),
+        StatusField("status.members.clientURL", .text, "URL on which the member serves clients."),
+        StatusField("status.members.peerURL", .text, "URL on which the member serves its peers."),
     ]
 
     /// The members that serve and those that are wanted are two columns.
@@ -217,7 +286,7 @@ extension EtcdCluster {
 
     /// The words a text may be. No `enum`: an operator that has learnt a new word must be able to
     /// write it where the definition is still the old one.
-    private static func words(_ words: [String]) -> String {
-        "One of \(words.joined(separator: ", "))."
+    private static func words(_ subject: String, _ words: [String]) -> String {
+        "\(subject). One of \(words.joined(separator: ", "))."
     }
 }

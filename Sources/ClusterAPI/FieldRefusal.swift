@@ -26,7 +26,7 @@ package struct FieldRefusal: Sendable {
             FieldRefusal(
                 $0,
                 severity: .warning,
-                "is set by the operator; what the file says is not used"
+                "is set by the operator; the value in the file is ignored"
             )
         }
 

@@ -66,12 +66,12 @@ package struct FieldTree: Hashable, Sendable {
     /// What kind of value it is, for messages: `a list`, `the text "three"`.
     package var kindDescription: String {
         switch value {
-        case .null: "nothing"
+        case .null: "null"
         case .bool(let value): "\(value)"
         case .integer(let value): "\(value)"
         case .number(let text): text
         case .string(let text) where text.count <= 60: "\"\(text)\""
-        case .string: "a long text"
+        case .string: "a long string"
         case .list: "a list"
         case .map: "a map"
         }

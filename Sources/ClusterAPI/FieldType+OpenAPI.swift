@@ -77,7 +77,7 @@ extension FieldType {
                     at: place,
                     "self.all(name, size(name) <= \(keys.maxLength) && "
                         + "name.matches('\(pattern.replacing("\\", with: "\\\\"))'))",
-                    says: "every name must be \(keys.expectation)"
+                    says: "every key must be \(keys.expectation)"
                 )
             ]
         }

@@ -21,8 +21,8 @@ package enum FieldType: Hashable, Sendable {
         case .boolean: "true or false"
         case .integer(let range):
             range.upperBound == .max
-                ? "a whole number from \(range.lowerBound)"
-                : "a whole number from \(range.lowerBound) to \(range.upperBound)"
+                ? "an integer of at least \(range.lowerBound)"
+                : "an integer from \(range.lowerBound) to \(range.upperBound)"
         case .number(let range):
             "a number from \(range.lowerBound.text) to \(range.upperBound.text)"
         case .text(let rule): rule.expectation
@@ -37,8 +37,8 @@ package enum FieldType: Hashable, Sendable {
                 + "a duration from \(range.lowerBound.text) to \(range.upperBound.text) in whole "
                 + "\(step == .seconds(1) ? "seconds" : "milliseconds"), such as 100ms or 1m30s"
         case .schedule: Schedule.expectation
-        case .paths(let count): "a list of at most \(count) different paths"
-        case .texts: "a map from texts to texts"
+        case .paths(let count): "a list of at most \(count) unique paths"
+        case .texts: "a map of strings to strings"
         }
     }
 

@@ -37,7 +37,7 @@ package struct ManagedFlags {
                 at: place,
                 "self.all(name, !name.startsWith('\(identityPrefix)') && "
                     + "!(name in \(CELRule.list(names))))",
-                says: "flags that the operator sets, or that need its support, are refused"
+                says: "must not contain flags that the operator manages or does not support"
             )
         },
         judge: { name, _ in refusal(of: name) }
@@ -45,9 +45,9 @@ package struct ManagedFlags {
 
     /// Why a flag is refused; nil when it may be given.
     static func refusal(of name: String) -> String? {
-        if let field = fields[name] { return "is set by the operator; use \(field)" }
+        if let field = fields[name] { return "managed by the operator; use \(field) instead" }
         if identity.contains(name) || name.hasPrefix(identityPrefix) {
-            return "is set by the operator and cannot be chosen"
+            return "managed by the operator and cannot be overridden"
         }
         if unsupported.contains(name) {
             return "not supported yet by this version of etcd-operator; remove it"

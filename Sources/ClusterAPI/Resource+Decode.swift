@@ -140,12 +140,12 @@ private struct ResourceReader<Kind: Resource> {
         var siblings = schema.names(below: path)
         if path.names.isEmpty { siblings = ["apiVersion", "kind"] + siblings }
         if let near = Suggestion.nearest(to: name, among: siblings) {
-            return "there is no such field; did you mean \"\(near)\"?"
+            return "unknown field; did you mean \"\(near)\"?"
         }
         if let elsewhere = schema.paths.first(where: { $0.names.last == name }) {
-            return "there is no such field here; did you mean \(elsewhere)?"
+            return "unknown field; did you mean \(elsewhere)?"
         }
-        return "there is no such field; expected \(siblings.joined(separator: ", "))"
+        return "unknown field; expected one of \(siblings.joined(separator: ", "))"
     }
 
     private mutating func read(_ field: SchemaField<Kind>) {
@@ -212,7 +212,7 @@ private struct ResourceReader<Kind: Resource> {
             return (first, left.offset) < (second, right.offset)
         }.map(\.element)
         guard untold > 0 else { return sorted }
-        let message = "there are \(untold) more problems"
+        let message = "\(untold) more problems not shown"
         return sorted + [SpecProblem(severity: worst, path: "", message: message, mark: tree.mark)]
     }
 }

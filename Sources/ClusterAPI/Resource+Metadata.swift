@@ -15,14 +15,14 @@ extension Resource {
                 "metadata.namespace",
                 \.metadata.namespace,
                 .label(maxLength: 63),
-                "Keeps those of the same name apart."
+                "Namespace of the resource. Names must be unique within a namespace."
             ),
             .texts(
                 "metadata.labels",
                 \.metadata.labels,
                 keys: .qualifiedName,
                 values: .labelValue,
-                "Names and values of your own, for finding them.",
+                "Key-value pairs for organizing and selecting resources.",
                 encode: sorted,
                 decode: unsorted
             ),
@@ -31,7 +31,7 @@ extension Resource {
                 \.metadata.annotations,
                 keys: .qualifiedName,
                 values: .any,
-                "Names and values of your own, for notes.",
+                "Key-value pairs for arbitrary, non-identifying metadata.",
                 encode: sorted,
                 decode: unsorted
             ),

@@ -24,7 +24,7 @@ package struct Schedule: Hashable, Sendable {
     let isHourly: Bool
 
     package static let expectation =
-        "a schedule of five fields such as \"30 4 * * SUN\", or one of "
+        "a cron expression with five fields such as \"30 4 * * SUN\", or one of "
         + ScheduleField.shorthands.map(\.name).joined(separator: ", ")
 
     /// Reads a cron expression; the error says which field is wrong, and what it takes.
@@ -173,7 +173,7 @@ struct ScheduleField {
 
     private func step(_ text: Substring) throws(Mistake) -> Int {
         guard let step = ScheduleField.number(text), step > 0 else {
-            throw Mistake(description: "expected a step from 1, found \"\(text)\"")
+            throw Mistake(description: "expected a step from 1 to 9999, found \"\(text)\"")
         }
         return step
     }

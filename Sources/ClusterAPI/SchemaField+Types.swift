@@ -217,7 +217,7 @@ extension SchemaField {
             if text.isEmpty { return nil }
             let schedule = try Schedule(parsing: text)
             guard schedule.next(after: Timestamp(seconds: 0)) != nil else {
-                throw ValueError(expected: type.expectation, hint: "; there is no such day")
+                throw ValueError(expected: type.expectation, hint: "; the schedule matches no date")
             }
             return schedule
         }
@@ -243,7 +243,7 @@ extension SchemaField {
                 guard !paths.contains(path) else {
                     throw ValueError(
                         expected: type.expectation,
-                        hint: "; \"\(path)\" is there twice"
+                        hint: "; \"\(path)\" is listed twice"
                     )
                 }
                 paths.append(path)
@@ -281,7 +281,7 @@ extension SchemaField {
                     let value = try values.checked(field.value.value)
                     entries.append((key, value))
                     if !keys.accepts(key) {
-                        let message = "expected as the name: \(keys.expectation)"
+                        let message = "invalid key: expected \(keys.expectation)"
                         faults.append(Fault(key: key, message: message, mark: field.keyMark))
                     } else if let message = rule?.judge(key, value) {
                         faults.append(Fault(key: key, message: message, mark: field.keyMark))

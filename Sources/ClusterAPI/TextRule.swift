@@ -30,27 +30,28 @@ package enum TextRule: Hashable, Sendable {
     /// Ready to follow the word "expected".
     package var expectation: String {
         switch self {
-        case .any: "a text"
+        case .any: "a string"
         case .label(let maxLength):
-            "at most \(maxLength) lower-case letters, digits and '-', with a letter or digit at "
-                + "both ends"
+            "a name of at most \(maxLength) lowercase letters, digits and '-', starting and ending "
+                + "with a letter or digit"
         case .qualifiedName:
-            "a name of at most 63 letters, digits, '-', '_' and '.', with a letter or digit at "
-                + "both ends, optionally after a DNS name and '/'"
+            "a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a "
+                + "letter or digit, with an optional DNS prefix and '/'"
         case .labelValue:
-            "at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends"
-        case .flagName: "a flag's name without dashes in front, such as max-txn-ops"
+            "at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or "
+                + "digit"
+        case .flagName: "a flag name without leading dashes, such as max-txn-ops"
         case .address:
-            "an IPv4 address of this machine such as 127.0.0.1 (not 0.0.0.0: members tell each "
-                + "other this address)"
+            "an IPv4 address of this machine such as 127.0.0.1 (not 0.0.0.0, because members "
+                + "advertise this address)"
         case .endpoint: "a member's client URL such as http://127.0.0.1:2379"
         case .webAddress: "the URL of a server such as https://minio.example.com:9000"
         case .url: "a URL such as https://example.com/before.db"
-        case .clusterName: "a cluster's name, or its namespace and name with a / between them"
+        case .clusterName: "a cluster name as NAME or NAMESPACE/NAME"
         case .timeZone: "a time zone such as UTC or Europe/Paris"
         case .time: "a time such as 2026-11-22T10:15:00Z or 2026-11-22T11:15:00+01:00"
-        case .version: "a version such as 3.5.1, or 3.5 for any of its releases"
-        case .path: "a file's path"
+        case .version: "a version such as 3.5.1, or 3.5 for any patch release"
+        case .path: "a file path"
         }
     }
 

@@ -7,7 +7,7 @@ package struct Timestamp: Hashable, Comparable, Sendable {
 
     package init(seconds: Int64, nanoseconds: Int32 = 0) {
         guard (0..<1_000_000_000).contains(nanoseconds) else {
-            fatalError("a timestamp with \(nanoseconds) nanoseconds")
+            fatalError("timestamp nanoseconds out of range: \(nanoseconds)")
         }
         self.seconds = seconds
         self.nanoseconds = nanoseconds

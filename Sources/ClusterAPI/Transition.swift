@@ -78,15 +78,15 @@ extension EtcdCluster {
     static let transitions: [TransitionRule] = [
         TransitionRule(
             "spec.engine",
-            "if its program cannot be run, or does not say which etcd it is"
+            "if the binary cannot be run or does not report its etcd version"
         ) { transition in
             guard case .unusable(let why)? = transition.program else { return nil }
             return why
         },
         TransitionRule(
             "spec.engine",
-            "if it skips a minor version of etcd, goes back to one, or if some members are older "
-                + "than 3.5.26 and others would be 3.6"
+            "if the change skips an etcd minor version, downgrades to an earlier minor version, or "
+                + "upgrades to 3.6 while a member is older than 3.5.26"
         ) { transition in
             guard case .version(let version)? = transition.program else { return nil }
             let isEmbedded = if case .embedded = transition.new.engine { true } else { false }
@@ -98,19 +98,20 @@ extension EtcdCluster {
         },
         TransitionRule(
             "spec.engine.etcd.version",
-            "if the program is of another version"
+            "if the binary reports a different version"
         ) { transition in
             guard case .version(let found)? = transition.program else { return nil }
             return transition.new.hindrance(of: found)
         },
         TransitionRule(
             "spec.storage.quota",
-            "if members store more than that already: they would accept no more writes"
+            "if a member's database has already reached the new quota, because the cluster would "
+                + "reject writes"
         ) { transition in
             let (old, new) = (transition.old.storage.quota, transition.new.storage.quota)
             guard new < old, let size = transition.dbSize, size >= new.bytes else { return nil }
-            return "members store \(Quantity(bytes: size).rounded) already, and would accept no "
-                + "more writes with \(new); drop history and defragment them first"
+            return "the database is already \(Quantity(bytes: size).rounded), so a quota of \(new) "
+                + "would block writes; compact and defragment first"
         },
     ]
 }
@@ -121,7 +122,8 @@ extension ClusterSpec {
         guard case .etcd(let wanted?, let binary) = engine, !found.isMeant(by: wanted) else {
             return nil
         }
-        return "\(binary) is \(found), not \(wanted); install that, or correct one of the two"
+        return "\(binary) is \(found), not \(wanted); install that version, or correct "
+            + "spec.engine.etcd.version or spec.engine.etcd.binary"
     }
 }
 
@@ -145,21 +147,21 @@ enum VersionTable {
     ) -> String? {
         guard let oldest = running.min() else { return nil }
         if new.isOfOlderLine(than: oldest) {
-            return "the cluster is at etcd \(oldest.line), and \(new) cannot take part in it: etcd "
-                + "goes back by no minor version"
+            return "cannot downgrade the cluster from etcd \(oldest.line) to \(new): minor version "
+                + "downgrades are not supported"
         }
         if isEmbedded, oldest.isOfOlderLine(than: leastPeer) {
-            return "the embedded member speaks with etcd \(leastPeer.line) and later, and the "
-                + "cluster is at \(oldest.line); go to etcd \(leastPeer.line) first"
+            return "the embedded engine requires etcd \(leastPeer.line) or later, but the cluster "
+                + "runs \(oldest.line); upgrade to etcd \(leastPeer.line) first"
         }
         guard oldest.isOfOlderLine(than: new) else { return nil }
         if !new.isNext(after: oldest) {
-            return "etcd goes up by one minor version at a time, and from \(oldest.line) to "
-                + "\(new.line) are more; go to \(oldest.major).\(oldest.minor + 1) first"
+            return "cannot upgrade from etcd \(oldest.line) to \(new.line): minor versions cannot "
+                + "be skipped; upgrade to \(oldest.major).\(oldest.minor + 1) first"
         }
         if new.line == "3.6", let old = running.first(where: { $0 < leastBefore36 }) {
-            return "a member is \(old), and only from \(leastBefore36) on is it safe to go to 3.6; "
-                + "go to that first"
+            return "cannot upgrade to etcd 3.6 while a member runs \(old); upgrade to "
+                + "\(leastBefore36) or a later 3.5 release first"
         }
         return nil
     }

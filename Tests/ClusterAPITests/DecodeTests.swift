@@ -19,7 +19,7 @@ import YAML
         )
         #expect(decoded.resource == nil)
         #expect(decoded.problems.count == 51)
-        #expect(decoded.problems.last?.message == "there are 4950 more problems")
+        #expect(decoded.problems.last?.message == "4950 more problems not shown")
     }
 
     @Test(arguments: Script.all(in: "decode"))

@@ -76,9 +76,12 @@ import Testing
                 "1-2-3 * * * *",
                 "; field 1, the minute: expected a range such as 1-5, found \"1-2-3\""
             ),
-            ("*/0 * * * *", "; field 1, the minute: expected a step from 1, found \"0\""),
-            ("*/x * * * *", "; field 1, the minute: expected a step from 1, found \"x\""),
-            ("*/99999 * * * *", "; field 1, the minute: expected a step from 1, found \"99999\""),
+            ("*/0 * * * *", "; field 1, the minute: expected a step from 1 to 9999, found \"0\""),
+            ("*/x * * * *", "; field 1, the minute: expected a step from 1 to 9999, found \"x\""),
+            (
+                "*/99999 * * * *",
+                "; field 1, the minute: expected a step from 1 to 9999, found \"99999\""
+            ),
             ("1/2/3 * * * *", "; field 1, the minute: \"1/2/3\" has two steps"),
             ("1, * * * *", "; field 1, the minute: expected 0 to 59, found \"\""),
             ("-1 * * * *", "; field 1, the minute: expected 0 to 59, found \"\""),

@@ -64,7 +64,7 @@ import Testing
             try JSONDecoder().decode(EtcdCluster.self, from: Data(text.utf8))
         }
         #expect(
-            "\(try #require(error))".contains("spec.replicas: expected a whole number from 0 to 9")
+            "\(try #require(error))".contains("spec.replicas: expected an integer from 0 to 9")
         )
     }
 

@@ -46,7 +46,7 @@ import Testing
 
     @Test func `the embedded member does not join members that it cannot speak with`() {
         let ours = Transition.Program.version(EtcdVersion(3, 5, 33))
-        #expect(problems(["3.4.23"], program: ours).first?.contains("speaks with etcd 3.5") == true)
+        #expect(problems(["3.4.23"], program: ours).first?.contains("requires etcd 3.5") == true)
         #expect(problems(["3.5.1"], program: ours).isEmpty)
     }
 
@@ -70,7 +70,10 @@ import Testing
         #expect(problems(dbSize: 99 << 20, change: smaller).isEmpty)
         #expect(problems(change: smaller).isEmpty)
         let refused = problems(dbSize: 100 << 20, change: smaller)
-        #expect(refused.first?.hasPrefix("spec.storage.quota: members store 100.0 MiB") == true)
+        #expect(
+            refused.first?.hasPrefix("spec.storage.quota: the database is already 100.0 MiB")
+                == true
+        )
         // Who has too much already is not made worse.
         #expect(problems(dbSize: 9 << 30) { $0.replicas = 5 }.isEmpty)
     }
