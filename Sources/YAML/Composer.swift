@@ -21,7 +21,7 @@ extension Node {
         limits: YAMLLimits = YAMLLimits()
     ) throws(YAMLError) -> [Node] {
         guard bytes.count <= limits.maxBytes else {
-            let message = "the text has \(bytes.count) bytes; at most \(limits.maxBytes) are read"
+            let message = "the input is \(bytes.count) bytes; the limit is \(limits.maxBytes)"
             throw YAMLError(message, at: Mark(line: 1, column: 1))
         }
         try checkTagDirectives(bytes, limits.maxTagDirectives)
@@ -95,7 +95,7 @@ private struct Composer {
             case .documentStart:
                 anchors = [:]
                 documents.append(try node(events.next(), depth: 0))
-            default: fatalError("libyaml made \(event.kind) outside a document")
+            default: fatalError("unexpected libyaml event \(event.kind) outside a document")
             }
         }
     }
@@ -107,7 +107,7 @@ private struct Composer {
             try count(1, at: event.mark)
             let tag = try self.tag(tagText, at: event.mark)
             if let tag, !CoreSchema.agrees(scalar, with: tag) {
-                let message = "\"\(scalar.text.prefix(60))\" is not what its tag \(tag.short) says"
+                let message = "\"\(scalar.text.prefix(60))\" does not match its tag \(tag.short)"
                 throw YAMLError(message, at: event.mark)
             }
             let node = Node(.scalar(scalar), tag: tag, mark: event.mark)
@@ -123,7 +123,7 @@ private struct Composer {
                 composer throws(YAMLError) in
                 .mapping(try composer.pairs(depth: depth + 1))
             }
-        default: fatalError("libyaml made \(event.kind) where a value belongs")
+        default: fatalError("unexpected libyaml event \(event.kind) instead of a value")
         }
     }
 
@@ -140,7 +140,7 @@ private struct Composer {
         let tag = try self.tag(tagText, at: start.mark)
         guard tag == nil || tag == ownTag else {
             throw YAMLError(
-                "the value is not what its tag \(tag?.short ?? "") says",
+                "the value does not match its tag \(tag?.short ?? "")",
                 at: start.mark
             )
         }
@@ -172,7 +172,7 @@ private struct Composer {
             if case .mappingEnd = event.kind { return pairs }
             let keyNode = try node(event, depth: depth)
             guard case .scalar(let scalar) = keyNode.content else {
-                throw YAMLError("expected a text as the key, found a map or list", at: event.mark)
+                throw YAMLError("expected a string as the key, found a map or list", at: event.mark)
             }
             guard scalar.text != "<<" || scalar.style != .plain else {
                 let message = "merge keys (<<) are not supported; write the fields out"
@@ -180,8 +180,7 @@ private struct Composer {
             }
             if let first = seen.updateValue(event.mark, forKey: scalar.text) {
                 let message =
-                    "the key \"\(scalar.text.prefix(60))\" stands here twice, first at "
-                    + "\(first)"
+                    "duplicate key \"\(scalar.text.prefix(60))\", first defined at \(first)"
                 throw YAMLError(message, at: event.mark)
             }
             let value = try node(events.next(), depth: depth)
@@ -195,10 +194,10 @@ private struct Composer {
         depth: Int
     ) throws(YAMLError) -> Node {
         guard !open.contains(name) else {
-            throw YAMLError("the alias *\(name) stands within what it repeats", at: mark)
+            throw YAMLError("alias *\(name) refers to a value that contains it", at: mark)
         }
         guard let anchor = anchors[name] else {
-            throw YAMLError("there is no &\(name) before the alias *\(name)", at: mark)
+            throw YAMLError("alias *\(name) has no preceding anchor &\(name)", at: mark)
         }
         try check(depth: depth + anchor.height, at: mark)
         try count(anchor.count, at: mark)
@@ -207,7 +206,7 @@ private struct Composer {
 
     private func check(depth: Int, at mark: Mark) throws(YAMLError) {
         guard depth <= limits.maxDepth else {
-            let message = "more than \(limits.maxDepth) maps and lists within each other"
+            let message = "maps and lists are nested more than \(limits.maxDepth) levels deep"
             throw YAMLError(message, at: mark)
         }
     }
@@ -215,7 +214,7 @@ private struct Composer {
     private mutating func count(_ nodes: Int, at mark: Mark) throws(YAMLError) {
         nodeCount += nodes
         guard nodeCount <= limits.maxNodes else {
-            let message = "more than \(limits.maxNodes) values, those repeated by aliases included"
+            let message = "more than \(limits.maxNodes) values after expanding aliases"
             throw YAMLError(message, at: mark)
         }
     }

@@ -86,7 +86,7 @@ struct ParseEvent {
                 isFlow: start.style == YAML_FLOW_MAPPING_STYLE
             )
         case YAML_MAPPING_END_EVENT: return .mappingEnd
-        default: fatalError("libyaml made an event of an unknown type")
+        default: fatalError("unknown libyaml event type")
         }
     }
 
@@ -97,7 +97,7 @@ struct ParseEvent {
 
     private func problem() -> YAMLError {
         let text = unsafe parser.pointee.problem.map { unsafe String(cString: $0) }
-        var message = text ?? "the text is not YAML"
+        var message = text ?? "invalid YAML"
         if unsafe parser.pointee.error == YAML_READER_ERROR {
             // The reader gives an offset in bytes instead of a mark.
             let offset = unsafe parser.pointee.problem_offset
@@ -118,7 +118,7 @@ struct ParseEvent {
         case "found character that cannot start any token" where isTab(at: mark):
             "found a tab; YAML is indented with spaces"
         case "mapping values are not allowed in this context":
-            "a ':' is not expected here; check the indentation, or quote a text that contains ': '"
+            "unexpected ':'; check the indentation, or quote a string that contains ': '"
         default: nil
         }
     }

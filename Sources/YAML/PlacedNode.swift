@@ -55,7 +55,7 @@ struct PlacedNode {
             content = .mapping(pairs, isFlow: isFlow)
             property = PlacedNode.property(tag, anchor)
             end = isFlow ? close : pairs.last?.value.end ?? end
-        default: fatalError("libyaml made \(event.kind) where a value belongs")
+        default: fatalError("unexpected libyaml event \(event.kind) instead of a value")
         }
         self.end = end
     }

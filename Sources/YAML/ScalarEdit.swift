@@ -27,7 +27,7 @@ package struct ScalarEdit {
         let before = try Node.parse(text)
         let documents = try PlacedNode.documents(of: text)
         guard documents.indices.contains(document) else {
-            throw YAMLError("there is no document in it", at: Mark(line: 1, column: 1))
+            throw YAMLError("YAML document not found", at: Mark(line: 1, column: 1))
         }
         let change = try Editor(text: text, value: value)
             .change(documents[document], path[...], below: nil)
@@ -47,8 +47,8 @@ package struct ScalarEdit {
         _ place: Mark
     ) throws(YAMLError) -> Mark {
         let doubt = YAMLError(
-            "\(path.joined(separator: ".")) cannot be set here without changing more; edit it by "
-                + "hand",
+            "cannot set \(path.joined(separator: ".")) without changing other values; edit the "
+                + "file by hand",
             at: place
         )
         guard let after = try? Node.parse(edited), after.count == before.count else { throw doubt }
@@ -101,8 +101,8 @@ private struct Editor {
     ) throws(YAMLError) -> Change {
         if let property = node.property {
             let message =
-                "\(property) stands before the value, so a change may mean more than it "
-                + "says; edit it by hand"
+                "the value has \(property), so changing it may have side effects; edit the file by "
+                + "hand"
             throw YAMLError(message, at: node.mark)
         }
         guard let name = path.first else { return try replacement(of: node) }
@@ -110,7 +110,10 @@ private struct Editor {
         case .mapping(let pairs, let isFlow):
             for (index, pair) in pairs.enumerated() {
                 guard case .scalar(let key) = pair.key.content else {
-                    throw YAMLError("the key is an alias; write it out", at: pair.key.mark)
+                    throw YAMLError(
+                        "the key is an alias; replace it with a literal key",
+                        at: pair.key.mark
+                    )
                 }
                 guard key.text == name else { continue }
                 if value == nil, path.count == 1 { return removal(of: index, from: pairs, isFlow) }
@@ -124,7 +127,10 @@ private struct Editor {
         case .scalar(let scalar) where CoreSchema.resolve(scalar) == .null:
             return try value == nil ? nothing(node) : filling(node, path, above)
         case .alias(let alias):
-            throw YAMLError("the value is the alias *\(alias); write it out", at: node.mark)
+            throw YAMLError(
+                "the value is the alias *\(alias); replace it with a literal value",
+                at: node.mark
+            )
         case .scalar, .sequence: throw YAMLError("expected a map", at: node.mark)
         }
     }
@@ -137,12 +143,16 @@ private struct Editor {
         case .scalar(let scalar)
         where isText && [.doubleQuoted, .singleQuoted].contains(scalar.style):
             return change(node.start, node.end, literal, node.mark)
-        case .scalar where isText: throw YAMLError("the text goes over lines", at: node.mark)
-        case .scalar: throw YAMLError("expected a number, found a text", at: node.mark)
+        case .scalar where isText:
+            throw YAMLError("cannot edit a multi-line string; edit the file by hand", at: node.mark)
+        case .scalar: throw YAMLError("expected a number, found a string", at: node.mark)
         case .alias(let alias):
-            throw YAMLError("the value is the alias *\(alias); write it out", at: node.mark)
+            throw YAMLError(
+                "the value is the alias *\(alias); replace it with a literal value",
+                at: node.mark
+            )
         case .sequence, .mapping:
-            throw YAMLError("expected a \(isText ? "text" : "number")", at: node.mark)
+            throw YAMLError("expected a \(isText ? "string" : "number")", at: node.mark)
         }
     }
 
@@ -194,7 +204,7 @@ private struct Editor {
         let indent = text[start..<first]
         guard indent.allSatisfy({ $0 == UInt8(ascii: " ") }) else {
             throw YAMLError(
-                "the map begins in the middle of a line; edit it by hand",
+                "the map starts in the middle of a line; edit the file by hand",
                 at: node.mark
             )
         }
@@ -202,7 +212,10 @@ private struct Editor {
         guard let above else { return insertion(of: lines, after: byte(node.end), node.mark) }
         let key = byte(above.key.end)
         guard key < start else {
-            throw YAMLError("the map begins beside its key; edit it by hand", at: node.mark)
+            throw YAMLError(
+                "the map starts on the same line as its key; edit the file by hand",
+                at: node.mark
+            )
         }
         return insertion(of: lines, after: key, node.mark)
     }

@@ -79,7 +79,7 @@ import YAML
             text += "a\(level): &a\(level) [\(uses)]\n"
         }
         let error = #expect(throws: YAMLError.self) { try Node.parse(text) }
-        #expect(error?.message.contains("repeated by aliases") == true)
+        #expect(error?.message.contains("after expanding aliases") == true)
     }
 
     @Test func `a deep chain of aliases is as deep as what it stands for`() throws {
@@ -88,7 +88,7 @@ import YAML
             text += "a\(level): &a\(level) \(nested(30, around: "*a\(level - 1)"))\n"
         }
         let error = #expect(throws: YAMLError.self) { try Node.parse(text) }
-        #expect(error?.message.contains("within each other") == true)
+        #expect(error?.message.contains("levels deep") == true)
     }
 
     @Test(arguments: Seed.batch(40)) func `random bytes never crash the parser`(seed: Seed) throws {
