@@ -1,4 +1,4 @@
-# A cluster of three members on this machine. Everything that is not said here has a default;
+# A three-member cluster on this machine. Omitted fields take their defaults;
 # `etcd-operator explain --recursive` lists all fields.
 #
 #   etcd-operator run Manifests/samples/quickstart.yaml
@@ -7,4 +7,4 @@ kind: EtcdCluster
 metadata:
   name: quickstart
 spec:
-  replicas: 3 # one member may fail, and the other two go on serving
+  replicas: 3 # tolerates the failure of one member

@@ -1,5 +1,5 @@
-# A cluster with most of what can be chosen. `etcd-operator validate FILE` checks a file without
-# starting anything.
+# A five-member cluster with the common tuning options. `etcd-operator validate FILE` checks a file
+# without starting anything.
 apiVersion: etcd-operator.dev/v1alpha1
 kind: EtcdCluster
 metadata:
@@ -8,27 +8,27 @@ metadata:
   labels:
     team: payments
 spec:
-  replicas: 5 # two members may fail
+  replicas: 5 # tolerates the failure of two members
   engine:
-    type: embedded # the member that comes with the operator; `etcd` runs an upstream binary
+    type: embedded # etcd-member, shipped with the operator; `etcd` runs an upstream binary
   storage:
-    quota: 4Gi # a member's database may grow to this; then it accepts no more writes
+    quota: 4Gi # writes are rejected once a member's database exceeds this size
   settings:
     heartbeatInterval: 50ms # about the round-trip time between members
-    electionTimeout: 500ms # at least five heartbeats
+    electionTimeout: 500ms # at least five times heartbeatInterval
     snapshotCount: 20000
     maxRequestBytes: 2Mi
     extraArgs:
-      max-txn-ops: "256" # any other flag of a member, by its name
+      max-txn-ops: "256" # additional member flags, without the leading dashes
   network:
     address: 127.0.0.1
-    basePort: 23790 # two ports for each member from here; 0 picks a free block and keeps it
+    basePort: 23790 # first of 20 ports, two per member; 0 picks a free block and keeps it
   healing:
     unhealthyAfter: 30s
   maintenance:
     defragment:
-      schedule: "30 4 * * SUN" # minute, hour, day, month, weekday; UTC
-      freeSpaceAbove: 500Mi # a database is written anew only if this much of it is free,
-      ratioAbove: 0.5 # and this share
-    hashCheck: 5m # how often the members' data are compared; 0 never
-  deletionPolicy: Retain # members run on when this file disappears
+      schedule: "30 4 * * SUN" # cron expression, in UTC
+      freeSpaceAbove: 500Mi # defragment only if the free space exceeds both this size
+      ratioAbove: 0.5 # and this fraction of the database file
+    hashCheck: 5m # how often to compare the members' data hashes; 0 disables the check
+  deletionPolicy: Retain # members keep running if this file is removed
