@@ -2,7 +2,7 @@ import TestKit
 import Testing
 
 /// The same calls are answered the same by etcd-member and by real etcds: field by field, but for
-/// what <doc:Conformance> lists.
+/// what Compatibility.md lists.
 ///
 /// What etcd 3.5.1 answered is recorded in the scenarios, so that etcd-member is held to it where
 /// no etcd is installed. `UPDATE_TESTDATA=1` records anew what each of them answers; a difference
@@ -108,7 +108,7 @@ struct ConformanceTests {
     }
 
     @Test func `each difference is one, and the article explains it`() throws {
-        let path = "\(repositoryRoot())/Sources/Docs.docc/Conformance.md"
+        let path = "\(repositoryRoot())/Sources/Docs.docc/Compatibility.md"
         let article = String(decoding: try readFile(path), as: UTF8.self)
         for scenario in try Group.all.flatMap({ try $0.scenarios() }) {
             for (contender, exchange) in scenario.differences {

@@ -3,8 +3,8 @@ import Operator
 import Planning
 import Storage
 
-/// Looks on while the operator works, and knows what must never happen (safety.md's numbers are in
-/// the names of what it reports).
+/// Checks the operator's actions against the safety rules. The numbers in the names of its checks
+/// refer to the rules in Sources/Docs.docc/Safety.md.
 final class OperatorChecker: @unchecked Sendable {  // because one thread drives the world
     unowned let world: OperatorWorld
     /// Members that once began with an empty log.
