@@ -96,7 +96,7 @@ final class ClientConnection: HTTP2Connection {
             ping()
             sendSoon()
             scheduleCheck(after: time)
-        case .dead: end(because: "the server does not answer pings")
+        case .dead: end(because: "the server did not respond to keepalive pings")
         }
     }
 
@@ -108,8 +108,8 @@ final class ClientConnection: HTTP2Connection {
         call.slot = calls.insert(call)
         guard let id = submitRequest(headers(call), slot: call.slot) else {
             calls.remove(call.slot)
-            refuse(because: "all stream numbers of the connection are used up")
-            return call.finish(unavailable("all stream numbers of the connection are used up"))
+            refuse(because: "the connection has run out of stream IDs")
+            return call.finish(unavailable("the connection has run out of stream IDs"))
         }
         call.id = id
         numbers[call.number] = call
@@ -184,7 +184,7 @@ final class ClientConnection: HTTP2Connection {
     override func header(name: RawSpan, value: RawSpan) {
         blockSize += name.byteCount + value.byteCount + 32
         guard blockSize <= configuration.maxHeaderListSize else {
-            return cut(.enhanceYourCalm, because: "the server sends too many header fields")
+            return cut(.enhanceYourCalm, because: "the server sent too many header fields")
         }
         block.append((name.text, value.text))
     }
@@ -275,7 +275,7 @@ final class ClientConnection: HTTP2Connection {
     }
 
     override func write(slot: Int, count: Int) {
-        guard let call = calls[slot] else { fatalError("a closed stream asked for data") }
+        guard let call = calls[slot] else { fatalError("data requested for a closed stream") }
         call.queue.write(count, to: &outbound)
         call.events?.sent()
     }

@@ -30,7 +30,7 @@ final class ClientInbox {
         } else if let end {
             waiter.resume(returning: end.code == .ok ? .success(nil) : .failure(end))
         } else if reader != nil {
-            let text = "a stream's messages have one reader only"
+            let text = "concurrent reads from one stream"
             waiter.resume(returning: .failure(GRPCStatus(.internalError, text)))
         } else {
             reader = waiter

@@ -87,7 +87,7 @@ struct ConnectAttempt: Sendable {
     /// The cause in words.
     func reason(_ error: any Error) -> String {
         switch error {
-        case let error as NoGreeting: "no HTTP/2 there: \(error.reason)"
+        case let error as NoGreeting: "HTTP/2 handshake failed: \(error.reason)"
         case ChannelError.connectTimeout:
             "timed out after \(Double(configuration.connectTimeout.nanoseconds) / 1e9) s"
         case let error as NIOConnectionError:

@@ -157,7 +157,7 @@ extension GRPCConnection {
                         return waiter.resume(returning: .failure(status))
                     }
                     guard let answer, !isSecond else {
-                        let text = "the server did not send exactly one answer"
+                        let text = "the server did not send exactly one response"
                         let wrong = GRPCStatus(.internalError, text)
                         return waiter.resume(returning: .failure(wrong))
                     }

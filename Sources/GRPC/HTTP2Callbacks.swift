@@ -30,7 +30,7 @@ func newSession(isServer: Bool, _ settings: HTTP2Session.Settings) -> OpaquePoin
     }
     unsafe nghttp2_session_callbacks_del(callbacks)
     unsafe nghttp2_option_del(options)
-    guard let session = unsafe session else { fatalError("nghttp2 made no session") }
+    guard let session = unsafe session else { fatalError("cannot create nghttp2 session") }
     return unsafe session
 }
 
@@ -43,7 +43,7 @@ func dataProvider(_ slot: Int) -> nghttp2_data_provider {
 }
 
 private func must(_ result: Int32) {
-    if result != 0 { fatalError("nghttp2 cannot start: \(result)") }
+    if result != 0 { fatalError("cannot initialize nghttp2: error \(result)") }
 }
 
 private func newCallbacks() -> OpaquePointer? {
@@ -69,7 +69,7 @@ private let ackFlag = UInt8(NGHTTP2_FLAG_ACK.rawValue)
 /// `receive` or `collect` holds it.
 @inline(__always)
 private func with<R>(_ user: UnsafeMutableRawPointer?, _ body: (HTTP2Session) -> R) -> R {
-    guard let user = unsafe user else { fatalError("nghttp2 lost its user data") }
+    guard let user = unsafe user else { fatalError("nghttp2 callback has no user data") }
     return unsafe Unmanaged<HTTP2Session>.fromOpaque(user)._withUnsafeGuaranteedRef(body)
 }
 

@@ -259,7 +259,9 @@ extension HTTP2Session {
     /// Delivers data without copying: `start` points into what is being received.
     final func deliver(_ stream: Int32, _ start: UnsafePointer<UInt8>, _ count: Int) {
         let slot = slot(of: stream)
-        guard let base = unsafe inboundBase else { fatalError("data outside of receive") }
+        guard let base = unsafe inboundBase else {
+            fatalError("nghttp2 delivered data outside of a receive call")
+        }
         let offset = unsafe UnsafeRawPointer(start) - base
         let index = inbound.readerIndex + offset
         guard let chunk = inbound.getSlice(at: index, length: count) else {

@@ -23,7 +23,7 @@ package struct MessageQueue {
 
     /// Moves exactly `count` octets, which must be there, to the end of a buffer.
     package mutating func write(_ count: Int, to out: inout ByteBuffer) {
-        guard count <= bytes else { fatalError("asked for more than is queued") }
+        guard count <= bytes else { fatalError("write exceeds the queued bytes") }
         var left = count
         bytes -= count
         while left > 0, var message = first {

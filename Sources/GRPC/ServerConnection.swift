@@ -136,7 +136,7 @@ final class ServerConnection: HTTP2Connection {
         guard !isEnding else { return }
         request.add(name: name, value: value)
         if request.isFarTooLarge {
-            cut(.enhanceYourCalm, because: "the client sends too many header fields")
+            cut(.enhanceYourCalm, because: "the client sent too many header fields")
         }
     }
 
@@ -215,7 +215,7 @@ final class ServerConnection: HTTP2Connection {
     override func trailers(slot: Int) -> HeaderList? { calls[slot]?.trailers }
 
     override func write(slot: Int, count: Int) {
-        guard let call = calls[slot] else { fatalError("a closed stream asked for data") }
+        guard let call = calls[slot] else { fatalError("data requested for a closed stream") }
         call.queue.write(count, to: &outbound)
         pings.noteProgress()
         unsentBytes -= count
@@ -238,7 +238,7 @@ final class ServerConnection: HTTP2Connection {
             countEmptyFrame()
         case .ping:
             if !pings.accept(at: .now(), hasCalls: calls.count > 0) {
-                let reason = "the client pings too often"
+                let reason = "the client sent too many pings"
                 cut(.enhanceYourCalm, debug: "too_many_pings", because: reason)
             }
         case .pingAck:
@@ -250,7 +250,7 @@ final class ServerConnection: HTTP2Connection {
 
     private func countEmptyFrame() {
         if !emptyFrames.take(at: .now()) {
-            cut(.enhanceYourCalm, because: "the client sends too many frames without content")
+            cut(.enhanceYourCalm, because: "the client sent too many empty frames")
         }
     }
 }

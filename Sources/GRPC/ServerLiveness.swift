@@ -67,7 +67,7 @@ struct ServerLiveness {
         return switch keepalive.check(lastRead: lastRead, now: now) {
         case .again(let time): .again(time)
         case .ping(let time): .ping(time)
-        case .dead: .dead("the client does not answer pings")
+        case .dead: .dead("the client did not respond to keepalive pings")
         }
     }
 }

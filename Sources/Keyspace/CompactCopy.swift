@@ -31,14 +31,14 @@ struct CompactCopy {
         let flags = O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC
         let descriptor = unsafe open(copy, flags, 0o600)
         guard descriptor >= 0 else {
-            throw LMDBEnvironment.error(errno, "create a compact copy", copy)
+            throw LMDBEnvironment.error(errno, "create a defragmented copy", copy)
         }
         var code = unsafe mdb_env_copyfd2(environment.pointer, descriptor, UInt32(MDB_CP_COMPACT))
         if code == 0, fsync(descriptor) != 0 { code = errno }
         if Glibc.close(descriptor) != 0, code == 0 { code = errno }
         if code != 0 {
             try discard()
-            throw LMDBEnvironment.error(code, "write a compact copy", copy)
+            throw LMDBEnvironment.error(code, "write a defragmented copy", copy)
         }
     }
 
@@ -48,7 +48,7 @@ struct CompactCopy {
             throw LMDBEnvironment.error(errno, "remove the lock file", lock)
         }
         guard unsafe rename(copy, directory + "/data.mdb") == 0 else {
-            throw LMDBEnvironment.error(errno, "put the compact copy in place", copy)
+            throw LMDBEnvironment.error(errno, "rename the defragmented copy", copy)
         }
         let descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else {

@@ -10,7 +10,9 @@ final class Guarded<Value>: @unchecked Sendable {  // because the mutex guards t
         self.value = value
         unsafe mutex = .allocate(capacity: 1)
         unsafe mutex.initialize(to: pthread_mutex_t())
-        guard unsafe pthread_mutex_init(mutex, nil) == 0 else { fatalError("no mutex") }
+        guard unsafe pthread_mutex_init(mutex, nil) == 0 else {
+            fatalError("cannot initialize mutex")
+        }
     }
 
     deinit {
@@ -21,7 +23,7 @@ final class Guarded<Value>: @unchecked Sendable {  // because the mutex guards t
     func withLock<Result, Failure: Error>(
         _ body: (inout Value) throws(Failure) -> Result
     ) throws(Failure) -> Result {
-        guard unsafe pthread_mutex_lock(mutex) == 0 else { fatalError("cannot lock") }
+        guard unsafe pthread_mutex_lock(mutex) == 0 else { fatalError("cannot lock mutex") }
         defer { unsafe pthread_mutex_unlock(mutex) }
         return try body(&value)
     }

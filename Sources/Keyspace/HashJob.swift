@@ -32,7 +32,7 @@ package struct HashJob: Sendable {
         checksum.update(Array(Bucket.key.rawValue.utf8))
         try scan { key, value in
             guard let row = RecordKey(key) else {
-                fatalError("a row of bucket key has no revision as its key")
+                fatalError("bucket key has a record whose key is not a revision")
             }
             guard row.revision.main <= revision else { return false }
             last = row

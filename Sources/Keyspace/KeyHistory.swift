@@ -107,7 +107,7 @@ package struct KeyHistory: Sendable {
     ///   - createRevision: The same.
     mutating func undo(version before: Int64, createRevision created: Int64) {
         guard let last = older.popLast() else {
-            fatalError("a history without revisions is not kept")
+            fatalError("key history would be left without revisions")
         }
         main = last.main
         sub = last.sub
@@ -135,7 +135,7 @@ package struct KeyHistory: Sendable {
 
     /// Forgets the first `number` revisions, which must not be all.
     mutating func removeFirst(_ number: Int) {
-        guard number < count else { fatalError("a history without revisions is not kept") }
+        guard number < count else { fatalError("key history would be left without revisions") }
         // Histories mostly end with one revision. A copy of a part takes just what it needs;
         // removing in place would keep all the memory.
         older = Array(older[number...])

@@ -44,7 +44,7 @@ private struct IndexCheck {
         try expect(leafDepth ?? depth == depth, "leaves at depth \(depth) and \(leafDepth ?? 0)")
         leafDepth = depth
         let hoarder = page.histories.firstIndex(where: \.isWasteful)
-        try expect(hoarder == nil, "a history keeps the memory of compacted revisions")
+        try expect(hoarder == nil, "a key history retains memory for compacted revisions")
         return Contents(
             first: page.keys[0],
             last: page.keys[page.count - 1],

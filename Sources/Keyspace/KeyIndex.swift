@@ -126,7 +126,7 @@ package struct KeyIndex {
             upper: nil
         )
         KeyIndex.insert(page, key, &insertion, body)
-        guard !insertion.isNew else { fatalError("a key that was found is not in the index") }
+        guard !insertion.isNew else { fatalError("key to update is missing from the index") }
     }
 
     // MARK: Taking back
@@ -137,7 +137,9 @@ package struct KeyIndex {
     ///   - version: Of the revision before, if there is one and it is no tombstone.
     ///   - createRevision: The same.
     package mutating func undo(_ key: Span<UInt8>, version: Int64, createRevision: Int64) {
-        guard let history = history(key) else { fatalError("there is nothing to take back") }
+        guard let history = history(key) else {
+            fatalError("key to roll back is missing from the index")
+        }
         if history.count > 1 {
             change(root, key) { $0.undo(version: version, createRevision: createRevision) }
         } else {

@@ -51,7 +51,7 @@ extension Keyspace {
         do {
             return try alarm.serializedBytes()
         } catch {
-            fatalError("two numbers cannot be encoded: \(error)")
+            fatalError("cannot encode alarm: \(error)")
         }
     }
 }

@@ -131,7 +131,7 @@ extension Keyspace {
     func delete(_ key: ArraySlice<UInt8>, _ transaction: inout Transaction) {
         let revision = transaction.next
         guard index.delete(key.span, revision) else {
-            fatalError("a key that was found to exist does not")
+            fatalError("key to delete is missing from the index")
         }
         let bytes = Record.encode(key: key)
         pending.append(RecordKey(revision, isTombstone: true), bytes)

@@ -12,7 +12,7 @@ extension Keyspace {
     package func hashKV(at requested: Int64) throws(EtcdError) -> KeyspaceHash {
         var walk = try HashWalk(self, at: requested)
         guard let job = try walk.step(self, keys: .max) else {
-            fatalError("keys are left after all were looked at")
+            fatalError("unlimited index scan did not finish")
         }
         do throws(BackendError) {
             return try job.run { body throws(BackendError) in

@@ -21,7 +21,7 @@ extension Keyspace {
         }
         var walk = try RangeWalk(request, self, current: current)
         guard let rows = try walk.step(self, keys: .max) else {
-            fatalError("keys are left after all were looked at")
+            fatalError("unlimited index scan did not finish")
         }
         return rows
     }

@@ -4,7 +4,7 @@ internal import FoundationEssentials
 extension Keyspace {
     /// Answers a transaction that only reads, without an entry. See `TxnRequest.isReadOnly`.
     package func read(_ request: TxnRequest) throws(EtcdError) -> TxnResponse {
-        guard request.isReadOnly else { fatalError("a transaction that writes needs an entry") }
+        guard request.isReadOnly else { fatalError("write transaction on the read-only path") }
         var transaction = Transaction(base: revision)
         return try perform(request, &transaction)
     }

@@ -63,7 +63,9 @@ package final class Keyspace {
     /// Counts an entry as applied.
     func advance(to index: UInt64, term: UInt64) {
         guard index > consistentIndex else {
-            fatalError("entry \(index) after entry \(consistentIndex) was applied")
+            fatalError(
+                "cannot apply entry \(index): consistent index is already \(consistentIndex)"
+            )
         }
         guard term >= self.term else {
             fatalError("entry \(index) has term \(term), after term \(self.term)")
@@ -90,7 +92,7 @@ package final class Keyspace {
 
     func write(_ bucket: Bucket, _ key: [UInt8], _ value: [UInt8]?) {
         guard bucket != .key, bucket != .lease else {
-            fatalError("keys and leases change only by commands")
+            fatalError("direct write to the key or lease bucket")
         }
         buckets[bucket, key] = value
         pending.write(bucket, key, value)
@@ -134,7 +136,7 @@ package final class Keyspace {
         do throws(BackendError) {
             try backend.renewReader()
         } catch {
-            fatalError("cannot read what was committed: \(error)")
+            fatalError("cannot renew the backend reader after a commit: \(error)")
         }
         pending.forget(upTo: number)
     }

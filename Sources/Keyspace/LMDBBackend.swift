@@ -53,7 +53,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
         // was freed since.
         try unsafe LMDBEnvironment.check(
             mdb_reader_check(environment.pointer, nil),
-            "look for dead readers",
+            "clear stale readers",
             path
         )
         let rows = environment.table(.key)
@@ -123,7 +123,8 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
             kind: .badKey,
             operation: "write to \(bucket.rawValue)",
             path: path,
-            detail: "a key has \(key.count) bytes; 1 to \(LMDBBackend.maximalKeySize) are possible"
+            detail:
+                "key length \(key.count) is not between 1 and \(LMDBBackend.maximalKeySize) bytes"
         )
     }
 

@@ -105,25 +105,25 @@ struct LMDBCheck: ~Copyable {
         guard let first = try transaction(at: 0) else { return nil }
         pageSize = Int(number(UInt32.self, at: 40))
         guard (512...65_536).contains(pageSize), pageSize & (pageSize - 1) == 0 else {
-            throw damage("its page size is \(pageSize)")
+            throw damage("invalid page size \(pageSize)")
         }
         guard let second = try transaction(at: pageSize) else { return nil }
         // LMDB goes by the size that the newer one says.
         let other = Int(number(UInt32.self, at: 40))
         guard other == pageSize else {
-            throw damage("its heads speak of pages of \(pageSize) and of \(other) bytes")
+            throw damage("meta pages disagree on the page size: \(pageSize) and \(other) bytes")
         }
         // And it finds the newer one by its number, not by comparing: even ones are in the first.
         let isSecond = second > first
         guard (isSecond ? second : first) & 1 == (isSecond ? 1 : 0) else {
-            throw damage("its heads are in each other's places")
+            throw damage("meta pages are swapped")
         }
         if !isSecond { _ = try transaction(at: 0) }
         fileCount = UInt64(info.st_size) / UInt64(pageSize)
         let (count, overflow) = number(UInt64.self, at: 136).addingReportingOverflow(1)
         // The last pages may have been given out and back again without being written.
         guard !overflow, count >= 2, count <= fileCount + 65_536 else {
-            throw damage("it should have \(count) pages and has \(fileCount)")
+            throw damage("expected \(count) pages, but the file has \(fileCount)")
         }
         pageCount = count
         taken = [UInt64](repeating: 0, count: Int(fileCount / 64) + 1)
@@ -155,18 +155,18 @@ struct LMDBCheck: ~Copyable {
         // Free pages are listed under numbers, and the flags of the whole store are kept there too.
         let flags = content == .freePages ? table.flags & 0x76 : table.flags
         guard flags == 0, (1...32).contains(table.depth) else {
-            throw damage("the table with root \(table.root) is described wrongly")
+            throw damage("invalid descriptor for the table with root page \(table.root)")
         }
         var named: [Table] = []
         var open = [(page: table.root, depth: 1)]
         while let (number, depth) = open.popLast() {
             let kind = try readPage(number)
             guard kind == (depth == table.depth ? Kind.leaf : Kind.branch) else {
-                throw damage("page \(number) is of the wrong kind")
+                throw damage("page \(number) has the wrong type")
             }
             let entries = try entries(of: number, isLeaf: kind == Kind.leaf)
             guard entries.count > (kind == Kind.branch && content != .freePages ? 1 : 0) else {
-                throw damage("page \(number) has \(entries.count) entries")
+                throw damage("page \(number) has too few entries (\(entries.count))")
             }
             if kind == Kind.branch {
                 open += entries.map { ($0.child, depth + 1) }
@@ -180,13 +180,13 @@ struct LMDBCheck: ~Copyable {
             case .tables:
                 try check(entries, of: number, may: [Flag.table])
                 guard entries.allSatisfy({ $0.valueSize == 48 }) else {
-                    throw damage("page \(number) describes a table wrongly")
+                    throw damage("page \(number) has an invalid table descriptor")
                 }
                 named += entries.map { self.table(at: $0.value) }
             case .freePages:
                 try check(entries, of: number, may: [0, Flag.overflow])
                 guard entries.allSatisfy({ $0.keySize == 8 }) else {
-                    throw damage("page \(number) lists free pages wrongly")
+                    throw damage("page \(number) has an invalid free list key")
                 }
                 for entry in entries where entry.flags == 0 {
                     try takeList(at: entry.value, size: entry.valueSize, on: number)
@@ -208,7 +208,7 @@ struct LMDBCheck: ~Copyable {
         may flags: [Int]
     ) throws(BackendError) {
         guard entries.allSatisfy({ flags.contains($0.flags) }) else {
-            throw damage("page \(page) has an entry of an unknown kind")
+            throw damage("page \(page) has an entry of unknown type")
         }
     }
 
@@ -216,21 +216,21 @@ struct LMDBCheck: ~Copyable {
     private func entries(of page: UInt64, isLeaf: Bool) throws(BackendError) -> [Entry] {
         let (lower, upper) = (Int(number(UInt16.self, at: 12)), Int(number(UInt16.self, at: 14)))
         guard lower >= 16, lower % 2 == 0, lower <= upper, upper <= pageSize else {
-            throw damage("page \(page) says that its entries are at \(lower) and \(upper)")
+            throw damage("page \(page) has invalid entry bounds \(lower) and \(upper)")
         }
         var entries: [Entry] = []
         entries.reserveCapacity((lower - 16) / 2)
         for pointer in stride(from: 16, to: lower, by: 2) {
             let offset = Int(number(UInt16.self, at: pointer))
             guard offset >= upper, offset % 2 == 0, offset + 8 <= pageSize else {
-                throw damage("page \(page) has an entry at \(offset)")
+                throw damage("page \(page) has an entry at invalid offset \(offset)")
             }
             let size = Int(number(UInt32.self, at: offset))
             let flags = Int(number(UInt16.self, at: offset + 4))
             let keySize = Int(number(UInt16.self, at: offset + 6))
             let valueSize = !isLeaf ? 0 : flags & Flag.overflow != 0 ? 8 : size
             guard offset + 8 + keySize + valueSize <= pageSize else {
-                throw damage("page \(page) has an entry that goes beyond its end")
+                throw damage("page \(page) has an entry that extends past its end")
             }
             entries.append(
                 Entry(
@@ -250,10 +250,10 @@ struct LMDBCheck: ~Copyable {
         try take(page)
         guard try read(16, at: Int(page) * pageSize), number(UInt64.self, at: 0) == page,
             Int(number(UInt16.self, at: 10)) & Kind.all == Kind.overflow
-        else { throw damage("page \(page) should begin a large value") }
+        else { throw damage("page \(page) is not the expected overflow page") }
         let count = UInt64(number(UInt32.self, at: 12))
         guard UInt64(16 + size) <= count * UInt64(pageSize), count <= fileCount - page else {
-            throw damage("page \(page) should begin a value of \(size) bytes")
+            throw damage("overflow page \(page) has an invalid length for a \(size)-byte value")
         }
         for other in page + 1..<page + count { try take(other) }
     }
@@ -264,16 +264,18 @@ struct LMDBCheck: ~Copyable {
         size: Int,
         on page: UInt64
     ) throws(BackendError) {
-        guard size >= 8 else { throw damage("page \(page) lists free pages in \(size) bytes") }
+        guard size >= 8 else {
+            throw damage("page \(page) has a truncated free list (\(size) bytes)")
+        }
         let count = number(UInt64.self, at: offset)
         guard count <= UInt64(size / 8 - 1) else {
-            throw damage("page \(page) lists \(count) free pages in \(size) bytes")
+            throw damage("page \(page) lists \(count) free pages in only \(size) bytes")
         }
         var last = pageCount
         for index in 0..<Int(count) {
             let free = number(UInt64.self, at: offset + 8 + 8 * index)
             guard free >= 2, free < last else {
-                throw damage("page \(page) lists page \(free) as free, after \(last)")
+                throw damage("page \(page) lists invalid free page \(free) after \(last)")
             }
             last = free
             // Behind the end of the file there can be no conflict.
@@ -288,7 +290,7 @@ struct LMDBCheck: ~Copyable {
         try take(page)
         try readExactly(pageSize, of: page)
         guard number(UInt64.self, at: 0) == page else {
-            throw damage("page \(page) says that it is page \(number(UInt64.self, at: 0))")
+            throw damage("page \(page) has page number \(number(UInt64.self, at: 0)) in its header")
         }
         return Int(number(UInt16.self, at: 10)) & Kind.all
     }
@@ -298,13 +300,13 @@ struct LMDBCheck: ~Copyable {
             throw damage("page \(page) does not exist")
         }
         let (word, bit) = (Int(page / 64), UInt64(1) << (page % 64))
-        guard taken[word] & bit == 0 else { throw damage("page \(page) is in use twice") }
+        guard taken[word] & bit == 0 else { throw damage("page \(page) is referenced twice") }
         taken[word] |= bit
     }
 
     private mutating func readExactly(_ count: Int, of page: UInt64) throws(BackendError) {
         guard try read(count, at: Int(page) * pageSize) else {
-            throw damage("page \(page) is cut off")
+            throw damage("page \(page) is truncated")
         }
     }
 

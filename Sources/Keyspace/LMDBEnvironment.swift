@@ -125,7 +125,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // because LMDB locks by its
         _ directory: String
     ) throws(BackendError) -> Bool {
         var info = unsafe MDB_envinfo()
-        try unsafe check(mdb_env_info(environment, &info), "look at the last change", directory)
+        try unsafe check(mdb_env_info(environment, &info), "read environment info", directory)
         let transaction = try unsafe begin(environment, MDB_RDONLY, "begin reading", directory)
         defer { unsafe mdb_txn_abort(transaction) }
         return unsafe mdb_txn_id(transaction) == info.me_last_txnid

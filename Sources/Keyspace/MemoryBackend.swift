@@ -36,7 +36,7 @@ package final class MemoryBackend: Backend {
         try withOpen("commit") { state throws(BackendError) in
             if !state.failures.isEmpty {
                 let kind = state.failures.removeFirst()
-                throw MemoryBackend.error(kind, "commit", "the failure asked for")
+                throw MemoryBackend.error(kind, "commit", "injected failure")
             }
             var tables = state.committed
             try tables.apply(batch)
@@ -168,7 +168,7 @@ private struct Tables: Sendable {
         let before = self[.key].count
         self[.key].remove(ascending: batch.deletions.map(\.bytes))
         guard before - self[.key].count == batch.deletions.count else {
-            let detail = "a row to delete is not there"
+            let detail = "record to delete not found"
             throw MemoryBackend.error(.corrupted, "commit", detail)
         }
         for write in batch.writes {

@@ -89,7 +89,7 @@ struct PackedKeys: Sendable {
         let begin = start(position)
         let length = key.count
         guard bytes.count + length <= Int(UInt32.max) else {
-            fatalError("4 GiB of keys in a page")
+            fatalError("keys in an index page exceed 4 GiB")
         }
         let shared = count == 0 ? length : sharedCount(0, key.span)
         bytes.insert(contentsOf: key, at: begin)
@@ -137,7 +137,7 @@ struct PackedKeys: Sendable {
         for key in others {
             bytes.append(contentsOf: key)
             guard let end = UInt32(exactly: bytes.count) else {
-                fatalError("4 GiB of keys in a page")
+                fatalError("keys in an index page exceed 4 GiB")
             }
             ends.append(end)
         }

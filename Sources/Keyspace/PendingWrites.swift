@@ -70,7 +70,7 @@ struct PendingWrites {
     /// Forgets the batches up to a number, which the reader must see by now.
     mutating func forget(upTo number: UInt64) {
         guard number < open.number else {
-            fatalError("batch \(number) was reported committed, but is not sealed yet")
+            fatalError("batch \(number) was reported committed, but is still open")
         }
         sealed.removeAll { $0.number <= number }
         committedNumber = max(committedNumber, number)

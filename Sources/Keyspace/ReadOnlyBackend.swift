@@ -12,11 +12,11 @@ package final class ReadOnlyBackend: Backend {
     }
 
     package func writeCompactCopy() throws(BackendError) {
-        throw Self.refusal("write a compact copy")
+        throw Self.refusal("write a defragmented copy")
     }
 
     package func adoptCompactCopy() throws(BackendError) {
-        throw Self.refusal("adopt a compact copy")
+        throw Self.refusal("switch to a defragmented copy")
     }
 
     private static func refusal(_ operation: String) -> BackendError {
@@ -24,7 +24,7 @@ package final class ReadOnlyBackend: Backend {
             kind: .permissionDenied,
             operation: operation,
             path: "",
-            detail: "the rows are open for reading only"
+            detail: "the backend is read-only"
         )
     }
 

@@ -22,7 +22,7 @@ package struct RecordRows {
     ) throws(KeyspaceError) -> (row: RecordKey, fields: RecordFields) {
         guard let row = RecordKey(key) else { throw corrupt(key, "not a revision") }
         if let previous, row.revision <= previous.revision {
-            throw corrupt(key, "the revision \(row.revision) is there twice")
+            throw corrupt(key, "duplicate revision \(row.revision)")
         }
         guard row.revision.sub <= KeyHistory.maximalSub else {
             throw corrupt(key, "the sub-revision is too large")
@@ -36,7 +36,10 @@ package struct RecordRows {
         else {
             throw corrupt(
                 key,
-                "version \(fields.version) of revision \(fields.modRevision) is not of this row"
+                """
+                version \(fields.version) and mod revision \(fields.modRevision) do not match the \
+                record's key
+                """
             )
         }
         return (row, fields)

@@ -52,7 +52,7 @@ struct Restoration {
     /// The lease that a row tells of.
     static func lease(_ key: [UInt8], _ row: [UInt8]) throws(KeyspaceError) -> Lease {
         guard let lease = Lease(row: row), lease.id.rowKey == key else {
-            throw .corrupt(bucket: .lease, key: key, reason: "not the lease of this number")
+            throw .corrupt(bucket: .lease, key: key, reason: "not a lease record with this ID")
         }
         return lease
     }

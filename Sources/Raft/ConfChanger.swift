@@ -213,15 +213,27 @@ extension ConfChanger {
         }
         for node in progress {
             let isLearner = configuration.learners.contains(node.id)
-            invariant(node.isLearner == isLearner, "\(node.id) is marked wrongly as a learner")
-            invariant(!isLearner || !voters.contains(node.id), "\(node.id) votes and learns")
+            invariant(
+                node.isLearner == isLearner,
+                "learner flag of \(node.id) does not match the configuration"
+            )
+            invariant(
+                !isLearner || !voters.contains(node.id),
+                "\(node.id) is both a voter and a learner"
+            )
         }
         for id in configuration.learnersNext.ids {
-            invariant(voters.outgoing.contains(id), "\(id) waits to learn without having voted")
+            invariant(
+                voters.outgoing.contains(id),
+                "\(id) is in learnersNext, but is not an outgoing voter"
+            )
         }
         if !voters.isJoint {
-            invariant(configuration.learnersNext.isEmpty, "learners wait outside a joint change")
-            invariant(!configuration.autoLeave, "a configuration is to be left that is not joint")
+            invariant(
+                configuration.learnersNext.isEmpty,
+                "learnersNext must be empty when not joint"
+            )
+            invariant(!configuration.autoLeave, "autoLeave must be false when not joint")
         }
     }
 }

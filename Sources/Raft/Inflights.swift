@@ -15,7 +15,7 @@ package struct Inflights: Sendable {
 
     /// `maxMessages` must be positive.
     package init(maxMessages: Int, maxBytes: Int) {
-        invariant(maxMessages > 0 && maxBytes > 0, "a window in which nothing can fly")
+        invariant(maxMessages > 0 && maxBytes > 0, "inflight limits must be positive")
         self.maxMessages = maxMessages
         self.maxBytes = maxBytes
     }
@@ -28,7 +28,7 @@ package struct Inflights: Sendable {
 
     /// Notes a message that ends at `last`, which must not be before that of an earlier one.
     package mutating func add(last: LogIndex, bytes size: Int) {
-        invariant(!isFull, "an append is sent through a full window")
+        invariant(!isFull, "cannot add to a full inflight window")
         if count == ring.count { grow() }
         let place = start + count
         ring[place < ring.count ? place : place - ring.count] = Flight(last: last, bytes: size)

@@ -55,7 +55,7 @@ package final class MemoryLog {
         to: LogIndex,
         maxSize: Int = .max
     ) throws(LogError) -> [Entry] {
-        invariant(from <= to, "entries from \(from) to \(to)")
+        invariant(from <= to, "invalid entry range \(from)..<\(to)")
         if from <= compactedIndex { throw .compacted }
         if to > lastIndex + 1 { throw .unavailable }
         let wanted = entries[position(of: from)..<position(of: to)]
@@ -69,7 +69,7 @@ package final class MemoryLog {
         if last.index < firstIndex { return }
         invariant(
             first.index <= lastIndex + 1,
-            "appending at \(first.index) leaves a gap behind \(lastIndex)"
+            "appending at \(first.index) leaves a gap after \(lastIndex)"
         )
         let fresh = new.drop { $0.index < firstIndex }
         let start = position(of: max(first.index, firstIndex))

@@ -43,7 +43,7 @@ package struct Progress: Sendable {
         self.next = next
         self.recentActive = recentActive
         self.inflights = inflights
-        invariant(match < next, "the progress of \(id) starts at \(next), matching \(match)")
+        invariant(match < next, "progress of \(id) has next \(next) <= match \(match)")
     }
 
     package var isPaused: Bool { state == .snapshot || flowPaused }
@@ -103,7 +103,7 @@ extension Progress {
         case .probe:
             if count > 0 { flowPaused = true }
         case .snapshot:
-            fatalError("an append is sent to \(id), which waits for a snapshot")
+            fatalError("cannot send an append to \(id) while its snapshot is pending")
         }
     }
 

@@ -65,7 +65,10 @@ extension RaftLog {
     /// The entries in `from..<to`, within `maxSize` but at least one; nil when they have been
     /// compacted away.
     func slice(from: LogIndex, to: LogIndex, maxSize: Int) -> [Entry]? {
-        invariant(from <= to && to <= lastIndex + 1, "reading \(from)..<\(to) of \(lastIndex)")
+        invariant(
+            from <= to && to <= lastIndex + 1,
+            "range \(from)..<\(to) is out of bounds: last index is \(lastIndex)"
+        )
         if from < firstIndex { return nil }
         if from == to { return [] }
         if from >= unstable.offset {
@@ -74,7 +77,7 @@ extension RaftLog {
         let cut = min(to, unstable.offset)
         guard var found = try? storage.entries(from: from, to: cut, maxSize: maxSize) else {
             // The storage is always ahead of what has been compacted as far as we know.
-            fatalError("the storage does not have \(from)..<\(cut)")
+            fatalError("entries \(from)..<\(cut) are unavailable from storage")
         }
         let isCut = UInt64(found.count) < cut.rawValue - from.rawValue
         if to <= unstable.offset || isCut { return found }
@@ -113,7 +116,7 @@ extension RaftLog {
             guard
                 let page = slice(from: from, to: committed + 1, maxSize: maxApplyingSize),
                 let last = page.last
-            else { fatalError("committed entries from \(from) on are gone") }
+            else { fatalError("committed entries from \(from) are unavailable") }
             if page.contains(where: { $0.kind != .normal }) { return true }
             from = last.index + 1
         }
@@ -126,7 +129,7 @@ extension RaftLog {
     /// Appends the leader's own entries.
     mutating func append(_ entries: [Entry]) {
         guard let first = entries.first else { return }
-        invariant(first.index > committed, "\(first.index) is committed and would be replaced")
+        invariant(first.index > committed, "append would overwrite committed entry \(first.index)")
         unstable.append(entries[...])
     }
 
@@ -146,7 +149,7 @@ extension RaftLog {
         let known = entries.prefix { matches(term: $0.term, at: $0.index) }.count
         if known < entries.count {
             let conflict = prevIndex + UInt64(known + 1)
-            invariant(conflict > committed, "\(conflict) is committed and would be replaced")
+            invariant(conflict > committed, "append would overwrite committed entry \(conflict)")
             unstable.append(entries[known...])
         }
         commitTo(min(commit, last))
@@ -158,7 +161,7 @@ extension RaftLog {
         if index <= committed { return }
         invariant(
             index <= lastIndex,
-            "\(index) is committed but the log ends at \(lastIndex): it was truncated or lost"
+            "commit index \(index) is beyond last index \(lastIndex): the log was truncated or lost"
         )
         committed = index
     }
@@ -173,7 +176,10 @@ extension RaftLog {
     }
 
     mutating func restore(_ snapshot: Snapshot) {
-        invariant(snapshot.index > committed, "a snapshot at \(snapshot.index) goes back")
+        invariant(
+            snapshot.index > committed,
+            "snapshot at \(snapshot.index) is not beyond the commit index"
+        )
         unstable.restore(snapshot)
         committed = snapshot.index
     }
@@ -208,17 +214,17 @@ extension RaftLog {
     func committedEntries(allowUnstable: Bool) -> [Entry] {
         guard hasCommittedEntries(allowUnstable: allowUnstable) else { return [] }
         let room = maxApplyingSize == .max ? .max : maxApplyingSize - applyingSize
-        invariant(room > 0, "entries are handed out over the limit")
+        invariant(room > 0, "size of the entries being applied exceeds the limit")
         let end = maxAppliable(allowUnstable: allowUnstable) + 1
         guard let page = slice(from: applying + 1, to: end, maxSize: room) else {
-            fatalError("committed entries from \(applying + 1) on are gone")
+            fatalError("committed entries from \(applying + 1) are unavailable")
         }
         return page
     }
 
     /// Entries up to `index` have been handed out.
     mutating func acceptApplying(_ index: LogIndex, size: Int, allowUnstable: Bool) {
-        invariant(applying < index && index <= committed, "handing out up to \(index)")
+        invariant(applying < index && index <= committed, "applying index \(index) is out of range")
         applying = index
         applyingSize += size
         // Paused also when the limit cut the page short: the next would be as small as can be.

@@ -11,7 +11,7 @@ extension RaftNode {
     }
 
     private mutating func becomeCandidate() {
-        invariant(role != .leader, "a leader becomes a candidate")
+        invariant(role != .leader, "invalid transition from leader to candidate")
         restart(term: term + 1)
         vote = id
         role = .candidate
@@ -19,19 +19,19 @@ extension RaftNode {
 
     /// Neither the term nor the vote changes.
     private mutating func becomePreCandidate() {
-        invariant(role != .leader, "a leader becomes a candidate")
+        invariant(role != .leader, "invalid transition from leader to candidate")
         tracker.forgetVotes()
         leader = .none
         role = .preCandidate
     }
 
     private mutating func becomeLeader() {
-        invariant(role == .candidate, "\(role) becomes the leader")
+        invariant(role == .candidate, "invalid transition from \(role) to leader")
         restart(term: term)
         leader = id
         role = .leader
         guard let own = tracker.position(of: id) else {
-            fatalError("\(id) leads a group that it is not in")
+            fatalError("leader \(id) is not in the configuration")
         }
         tracker.progress[own].becomeReplicate()
         tracker.progress[own].recentActive = true
@@ -40,12 +40,12 @@ extension RaftNode {
         pendingConfIndex = log.lastIndex
         // Entries of former terms are committed only together with one of this term.
         let isAppended = append([Entry(term: .zero, index: .zero)])
-        invariant(isAppended, "the first entry of the term is refused")
+        invariant(isAppended, "the new leader's empty entry was dropped")
     }
 
     /// What a change of role or term forgets.
     private mutating func restart(term: Term) {
-        invariant(term >= self.term, "the term falls from \(self.term) to \(term)")
+        invariant(term >= self.term, "term cannot decrease from \(self.term) to \(term)")
         if term != self.term {
             self.term = term
             vote = .none

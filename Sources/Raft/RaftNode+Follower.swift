@@ -95,7 +95,7 @@ extension RaftNode {
 
     /// Makes the snapshot the beginning of the log. False when it is of no use.
     private mutating func restore(_ snapshot: Snapshot) -> Bool {
-        invariant(role == .follower, "\(role) restores a snapshot")
+        invariant(role == .follower, "cannot restore a snapshot as \(role)")
         if snapshot.index <= log.committed { return false }
         let state = snapshot.confState
         // Much relies on a node finding itself in the group.
@@ -117,10 +117,13 @@ extension RaftNode {
             try ConfChanger.restoring(state, into: tracker, lastIndex: log.lastIndex)
         }
         guard case .success(let outcome) = changer else {
-            fatalError("a snapshot was let in that describes no group: \(state)")
+            fatalError("accepted snapshot has an invalid configuration: \(state)")
         }
         let restored = switchTo(outcome)
-        invariant(restored.isEquivalent(to: state), "\(restored) was restored from \(state)")
+        invariant(
+            restored.isEquivalent(to: state),
+            "restored configuration \(restored) differs from \(state)"
+        )
         return true
     }
 }

@@ -9,7 +9,7 @@ extension RaftNode {
         case .success(let outcome): return switchTo(outcome)
         case .failure(let error):
             // The log is the same everywhere, and so must be what is made of it.
-            fatalError("\(change) is committed but impossible: \(error)")
+            fatalError("cannot apply committed configuration change \(change): \(error)")
         }
     }
 

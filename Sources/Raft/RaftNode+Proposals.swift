@@ -32,7 +32,10 @@ extension RaftNode {
 
     /// As a leader, appends what was proposed here or passed on by a follower.
     mutating func append(proposals: [Entry]) throws(ProposalDropped) {
-        invariant(role == .leader && !proposals.isEmpty, "\(role) appends proposals")
+        invariant(
+            role == .leader && !proposals.isEmpty,
+            "empty proposal, or proposal on a non-leader (\(role))"
+        )
         if tracker.position(of: id) == nil { throw .notMember }
         if leadTransferee != .none { throw .transferringLeadership }
         var entries = proposals
@@ -53,7 +56,7 @@ extension RaftNode {
     private func mayEnterLog(_ entry: Entry) -> Bool {
         if configuration.disableConfChangeValidation { return true }
         guard let change = entry.confChange else {
-            fatalError("a configuration change cannot be read")
+            fatalError("cannot decode configuration change")
         }
         let isPending = pendingConfIndex > log.applied
         return !isPending && tracker.configuration.voters.isJoint == change.changes.isEmpty

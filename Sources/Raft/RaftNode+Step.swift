@@ -22,12 +22,14 @@ extension RaftNode {
     /// What contradicts this node's own state.
     private func fault(in message: Message) -> String? {
         let isFromNobodyElse = message.from == id || message.from == .none
-        if message.kind.isRequest, isFromNobodyElse { return "nobody else sent it" }
+        if message.kind.isRequest, isFromNobodyElse {
+            return "request has no sender or is from this node"
+        }
         switch message.kind {
         case .appendResponse
         where role == .leader && message.term == term && !message.reject
             && message.index > log.lastIndex:
-            return "an entry is acknowledged that was never sent"
+            return "response acknowledges an entry that was never sent"
         case .snapshot:
             guard let state = message.snapshot?.confState else { return nil }
             let empty = ProgressTracker(maxInflightMessages: 1)
@@ -169,18 +171,18 @@ extension Message {
         // Room for adding to any of them.
         let limit = UInt64(1) << 62
         let numbers = term.rawValue | logTerm.rawValue | index.rawValue | commit.rawValue
-        guard (numbers | rejectHint.rawValue) < limit else { return "a number out of bounds" }
+        guard (numbers | rejectHint.rawValue) < limit else { return "term or index out of range" }
         switch kind {
         case .append: return appendFault
         case .propose: return proposalFault
         case .readIndex, .readIndexResponse:
-            return entries.count == 1 ? nil : "a read must have one context"
+            return entries.count == 1 ? nil : "ReadIndex message must have exactly one context"
         case .vote, .preVote, .voteResponse, .preVoteResponse, .heartbeat, .snapshot,
             .appendResponse, .heartbeatResponse, .timeoutNow:
             if term == .zero { return "no term" }
             guard let snapshot else { return nil }
             return (snapshot.index.rawValue | snapshot.term.rawValue) < limit
-                ? nil : "a number out of bounds"
+                ? nil : "term or index out of range"
         default: return nil
         }
     }
@@ -203,7 +205,7 @@ extension Message {
     private var proposalFault: String? {
         if entries.isEmpty { return "an empty proposal" }
         for entry in entries where entry.kind != .normal && entry.confChange == nil {
-            return "a configuration change that cannot be read"
+            return "malformed configuration change"
         }
         return nil
     }

@@ -160,12 +160,12 @@ extension RaftNode {
         if message.from == .none { message.from = id }
         switch message.kind {
         case .vote, .voteResponse, .preVote, .preVoteResponse:
-            invariant(message.term != .zero, "a vote without a term")
+            invariant(message.term != .zero, "term must be set on a vote message")
         case .propose, .readIndex:
             // These are passed on like local ones, whatever the term.
-            invariant(message.term == .zero, "a proposal with a term")
+            invariant(message.term == .zero, "term must not be set on a forwarded request")
         default:
-            invariant(message.term == .zero, "the term of \(message.kind) is set by sending it")
+            invariant(message.term == .zero, "term must not be set when sending \(message.kind)")
             message.term = term
         }
         switch message.kind {
@@ -173,7 +173,7 @@ extension RaftNode {
             // What these say must be on disk first. A refusal could leave at once; it is rare.
             messagesAfterAppend.append(message)
         default:
-            invariant(message.to != id, "\(message.kind) is sent to oneself")
+            invariant(message.to != id, "\(message.kind) must not be self-addressed")
             messages.append(message)
         }
     }

@@ -52,7 +52,7 @@ extension RaftNode {
     /// Takes the work that there is; nil when there is none.
     package mutating func ready() -> Ready? {
         guard hasReady else { return nil }
-        invariant(!accepted.isOpen, "a Ready is taken before the one before has been advanced")
+        invariant(!accepted.isOpen, "ready() called before the previous Ready was advanced")
         let entries = Array(log.unstable.nextEntries)
         let committed = log.committedEntries(allowUnstable: allowsUnstable)
         let snapshot = log.unstable.nextSnapshot
@@ -102,10 +102,13 @@ extension RaftNode {
 
     /// All that `ready` says has been done. For synchronous mode only.
     package mutating func advance(_ ready: consuming Ready) {
-        invariant(allowsUnstable, "advancing with asynchronous storage")
+        invariant(allowsUnstable, "advance() must not be called with asynchronous storage")
         invariant(
             accepted.isOpen && ready.number == accepted.number,
-            "Ready \(ready.number) is advanced after \(accepted.number)"
+            """
+            advance() called for Ready \(ready.number), which is not open (latest: \
+            \(accepted.number))
+            """
         )
         accepted.isOpen = false
         let steps = accepted.steps
@@ -118,7 +121,7 @@ extension RaftNode {
 
     /// What this node will hear from itself when the turn has been done.
     private mutating func scheduleSteps(snapshot: Snapshot?, committed: [Entry]) {
-        invariant(accepted.steps.isEmpty, "steps of an earlier turn are left")
+        invariant(accepted.steps.isEmpty, "steps of the previous Ready are still pending")
         accepted.steps = messagesAfterAppend.filter { $0.to == id }
         if needsAppendResponse(snapshot: snapshot) {
             accepted.steps.append(storageAppendResponse(snapshot: snapshot))

@@ -37,7 +37,7 @@ struct UnstableLog {
 
     /// The entries in `from..<to`, all of which must be here.
     func slice(from: LogIndex, to: LogIndex) -> ArraySlice<Entry> {
-        invariant(offset <= from && from <= to, "unstable entries from \(from) to \(to)")
+        invariant(offset <= from && from <= to, "invalid unstable range \(from)..<\(to)")
         let start = Int(from.rawValue - offset.rawValue)
         return entries[start..<start + Int(to.rawValue - from.rawValue)]
     }
@@ -91,7 +91,7 @@ struct UnstableLog {
     mutating func append(_ new: ArraySlice<Entry>) {
         guard let first = new.first?.index else { return }
         let end = offset + UInt64(entries.count)
-        invariant(first <= end, "appending at \(first) leaves a gap behind \(end)")
+        invariant(first <= end, "appending at \(first) leaves a gap: the next index is \(end)")
         if first <= offset {
             entries = Array(new)
             offset = first

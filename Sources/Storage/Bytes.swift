@@ -3,7 +3,10 @@
 enum Bytes {
     /// The position of the first byte of `range` that is not zero; nil when all are.
     static func firstNonZero(in bytes: [UInt8], _ range: Range<Int>) -> Int? {
-        invariant(range.lowerBound >= 0 && range.upperBound <= bytes.count, "range outside bytes")
+        invariant(
+            range.lowerBound >= 0 && range.upperBound <= bytes.count,
+            "range is out of bounds"
+        )
         return unsafe bytes.withUnsafeBytes { raw in
             var at = range.lowerBound
             while at + 8 <= range.upperBound {
@@ -23,7 +26,10 @@ enum Bytes {
 
     /// The end of the last byte of `range` that is not zero; `range.lowerBound` when all are.
     static func endOfNonZero(in bytes: [UInt8], _ range: Range<Int>) -> Int {
-        invariant(range.lowerBound >= 0 && range.upperBound <= bytes.count, "range outside bytes")
+        invariant(
+            range.lowerBound >= 0 && range.upperBound <= bytes.count,
+            "range is out of bounds"
+        )
         return unsafe bytes.withUnsafeBytes { raw in
             var end = range.upperBound
             while end - 8 >= range.lowerBound {
@@ -50,7 +56,7 @@ enum Bytes {
     ) -> Number {
         invariant(
             offset >= 0 && offset <= bytes.count - MemoryLayout<Number>.size,
-            "number outside bytes"
+            "integer offset is out of bounds"
         )
         return unsafe bytes.withUnsafeBytes { raw in
             Number(littleEndian: unsafe raw.loadUnaligned(fromByteOffset: offset, as: type))

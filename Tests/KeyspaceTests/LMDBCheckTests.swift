@@ -144,7 +144,7 @@ import Testing
             bytes.replaceSubrange(to..<to + 4096, with: example.bytes[from..<from + 4096])
             // Nothing of the one that was overwritten can be used.
             for index in from + 88..<from + 152 { bytes[index] = 0 }
-            #expect(try refusal(bytes).contains("in each other's places"))
+            #expect(try refusal(bytes).contains("meta pages are swapped"))
         }
     }
 

@@ -228,7 +228,7 @@ import Testing
         }
         let tombstone = RecordKey(Revision(main: 2), isTombstone: true).bytes
         let twice = try open([(.key, row, record), (.key, tombstone, [0x0A, 1, 0x61])])
-        #expect(twice?.description.contains("2.0 is there twice") == true)
+        #expect(twice?.description.contains("duplicate revision 2.0") == true)
     }
 
     @Test func `damaged marks are errors`() throws {

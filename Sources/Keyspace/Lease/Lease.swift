@@ -34,7 +34,7 @@ package struct Lease: Sendable {
         do {
             return try message.serializedBytes()
         } catch {
-            fatalError("three numbers cannot be encoded: \(error)")
+            fatalError("cannot encode lease: \(error)")
         }
     }
 

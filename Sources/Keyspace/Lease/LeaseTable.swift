@@ -38,7 +38,7 @@ package struct LeaseTable {
     /// Removes a lease that has no keys any more.
     mutating func remove(_ id: LeaseID) {
         guard leases.removeValue(forKey: id)?.keys.isEmpty == true else {
-            fatalError("lease \(id) is not known, or keys are left to it")
+            fatalError("lease \(id) is unknown or still has keys attached")
         }
     }
 
@@ -69,7 +69,7 @@ package struct LeaseTable {
     private mutating func detach(_ key: [UInt8], from place: Place) {
         places[key] = nil
         guard let last = leases[place.lease]?.keys.popLast() else {
-            fatalError("lease \(place.lease) does not know of its key")
+            fatalError("lease \(place.lease) has no key to detach")
         }
         guard last != key else { return }
         leases[place.lease]?.keys[place.position] = last

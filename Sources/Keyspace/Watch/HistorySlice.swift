@@ -39,7 +39,7 @@ extension Keyspace {
             do throws(BackendError) {
                 try backend.scan(.key, from: start.bytes) { key, value in
                     guard let row = RecordKey(key) else {
-                        fatalError("a row of bucket key has no revision as its key")
+                        fatalError("bucket key has a record whose key is not a revision")
                     }
                     return take(row, value)
                 }

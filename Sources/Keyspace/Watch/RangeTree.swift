@@ -107,7 +107,7 @@ struct RangeTree {
 
     /// The left child takes a node's place.
     private static func turnRight(_ node: Node) -> Node {
-        guard let top = node.left else { fatalError("there is nothing to turn up") }
+        guard let top = node.left else { fatalError("cannot rotate a tree node without a child") }
         node.left = top.right
         top.right = node
         node.update()
@@ -117,7 +117,7 @@ struct RangeTree {
 
     /// The right child takes a node's place.
     private static func turnLeft(_ node: Node) -> Node {
-        guard let top = node.right else { fatalError("there is nothing to turn up") }
+        guard let top = node.right else { fatalError("cannot rotate a tree node without a child") }
         node.right = top.left
         top.left = node
         node.update()
@@ -138,7 +138,7 @@ extension KeyRange.End {
         case (.unbounded, _): false
         case (_, .unbounded): true
         case (.below(let left), .below(let right)): left.precedes(right)
-        case (.single, _), (_, .single): fatalError("a single key is no range")
+        case (.single, _), (_, .single): fatalError("single key in the range tree")
         }
     }
 
@@ -146,7 +146,7 @@ extension KeyRange.End {
         switch self {
         case .unbounded: true
         case .below(let end): key.precedes(end.span)
-        case .single: fatalError("a single key is no range")
+        case .single: fatalError("single key in the range tree")
         }
     }
 }

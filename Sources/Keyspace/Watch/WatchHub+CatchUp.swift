@@ -13,7 +13,9 @@ extension WatchHub {
     /// - Parameter keyspace: At the revision that was published last.
     package func catchUp(_ keyspace: Keyspace) {
         guard keyspace.revision == revision else {
-            fatalError("the keyspace is at \(keyspace.revision), \(revision) was published")
+            fatalError(
+                "keyspace is at revision \(keyspace.revision), but \(revision) was published"
+            )
         }
         endCompacted(keyspace)
         guard let first = nextPosition() else { return }

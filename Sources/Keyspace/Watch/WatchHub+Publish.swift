@@ -35,7 +35,7 @@ extension WatchHub {
 
     private func note(_ change: Change) {
         guard let key = Record(change.record)?.key else {
-            fatalError("the change of revision \(change.revision) is no record")
+            fatalError("cannot decode the change at revision \(change.revision)")
         }
         let row = RecordKey(change.revision, isTombstone: change.isTombstone)
         var event: WatchEvent?

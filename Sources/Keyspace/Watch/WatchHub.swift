@@ -147,7 +147,7 @@ package final class WatchHub {
     func dequeue(_ watcher: Watcher) {
         watcher.keys.removeCatchingUp(watcher)
         guard let last = catchingUp.popLast() else {
-            fatalError("a watcher that catches up is not in the queue")
+            fatalError("unsynced watcher is not in the queue")
         }
         guard last !== watcher else { return }
         catchingUp[watcher.queueSlot] = last

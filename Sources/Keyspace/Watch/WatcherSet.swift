@@ -40,7 +40,7 @@ final class WatcherSet {
 
     func removeCatchingUp(_ watcher: Watcher) {
         guard let last = catchingUp.popLast() else {
-            fatalError("a watcher that catches up is not in its set")
+            fatalError("unsynced watcher is not in its set")
         }
         guard last !== watcher else { return }
         catchingUp[watcher.slot] = last

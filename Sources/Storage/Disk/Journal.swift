@@ -38,7 +38,7 @@ package final class Journal {
     /// more until it is opened again.
     package func append(_ line: String) throws(DiskError) {
         if let failure { throw failure }
-        invariant(!line.utf8.contains(0x0A), "a line of a journal with a line break")
+        invariant(!line.utf8.contains(0x0A), "journal line contains a line break")
         let text = Array(line.utf8)
         let bytes = Self.checksum(text) + [0x20] + text + [0x0A]
         do throws(DiskError) {
@@ -71,7 +71,7 @@ package final class Journal {
                         .other,
                         "read journal",
                         path,
-                        reason: "damaged at byte \(end), with good lines behind it"
+                        reason: "damaged at byte \(end), followed by valid lines"
                     )
                 }
                 lines.append(String(decoding: text, as: UTF8.self))

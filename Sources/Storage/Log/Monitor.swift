@@ -14,7 +14,7 @@ import Glibc
         unsafe mutex.initialize(to: pthread_mutex_t())
         unsafe condition.initialize(to: pthread_cond_t())
         let failed = unsafe pthread_mutex_init(mutex, nil) + pthread_cond_init(condition, nil)
-        invariant(failed == 0, "cannot make a mutex and a condition")
+        invariant(failed == 0, "cannot initialize mutex and condition variable")
     }
 
     deinit {

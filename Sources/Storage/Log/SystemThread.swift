@@ -29,10 +29,10 @@ final class SystemThread: Sendable {
     func join() {
         invariant(
             pthread_equal(thread, pthread_self()) == 0,
-            "a thread cannot wait for its own end"
+            "a thread cannot join itself"
         )
         let failed = pthread_join(thread, nil)
-        invariant(failed == 0, "cannot wait for a thread: error \(failed)")
+        invariant(failed == 0, "cannot join thread: error \(failed)")
     }
 }
 

@@ -240,7 +240,7 @@ private final class MemoryFile: DiskFile {
         _ body: (inout MemoryTree) throws(DiskError) -> Value
     ) throws(DiskError) -> Value {
         guard !isClosed.withLock({ $0 }), isWritable || kind != .write else {
-            throw DiskError(.other, operation, path, reason: "not open for that")
+            throw DiskError(.other, operation, path, reason: "file is closed or read-only")
         }
         return try disk.access(operation, path, changes: kind != .read, body)
     }

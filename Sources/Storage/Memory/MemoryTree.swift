@@ -125,7 +125,7 @@ struct MemoryTree {
         let parent = try directory(Path.parent(of: path))
         // A link that leads nowhere is in the way, too.
         guard nodes[parent]?.names[Path.name(of: path)] == nil else {
-            throw DiskError(.alreadyExists, "make", path, reason: "in the way")
+            throw DiskError(.alreadyExists, "make", path, reason: "already exists")
         }
         nodes.append(node)
         let number = nodes.count - 1
@@ -145,7 +145,7 @@ struct MemoryTree {
             guard nodes[other]?.isDirectory == nodes[node]?.isDirectory,
                 nodes[other]?.names.isEmpty == true
             else {
-                throw DiskError(.alreadyExists, "rename to \(to)", from, reason: "in the way")
+                throw DiskError(.alreadyExists, "rename to \(to)", from, reason: "already exists")
             }
         }
         change([

@@ -65,7 +65,7 @@ package struct RetiredStamp: Hashable, Sendable {
             values[String(line[..<colon])] = String(value)
         }
         let first = text.split(whereSeparator: \.isNewline).first.map(String.init)
-        why = values["why"] ?? first ?? "the stamp does not say why"
+        why = values["why"] ?? first ?? "the marker file gives no reason"
         when = values["when"] ?? ""
         incarnation = values["incarnation"] ?? ""
     }

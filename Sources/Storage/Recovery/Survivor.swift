@@ -86,7 +86,7 @@ extension Survivor {
                 file: Path.join(member, "wal"),
                 offset: 0,
                 index: .zero,
-                reason: "its metadata name no member"
+                reason: "metadata has no member ID"
             )
         }
         return Survivor(

@@ -39,19 +39,19 @@ package enum BoltError: Error, Hashable, Sendable, CustomStringConvertible {
 
         var description: String {
             switch self {
-            case .noMeta: "no whole meta page: not a snapshot, or one that was not finished"
-            case .truncated: "the file ends too early"
-            case .noSuchPage: "there can be no such page"
-            case .wrongNumber(let found): "it carries the number \(found)"
-            case .wrongKind(let found): "it has the wrong kind \(found)"
-            case .usedTwice: "it is used twice, or used and free"
-            case .outOfBounds: "an element lies outside of its place"
+            case .noMeta: "no valid meta page (not a snapshot, or an incomplete one)"
+            case .truncated: "the file is truncated"
+            case .noSuchPage: "page ID is out of range"
+            case .wrongNumber(let found): "page header has ID \(found)"
+            case .wrongKind(let found): "unexpected page type \(found)"
+            case .usedTwice: "page is referenced twice, or is both in use and free"
+            case .outOfBounds: "an element is out of bounds"
             case .outOfOrder: "the keys are not in order"
-            case .empty: "it has no elements"
+            case .empty: "page has no elements"
             case .tooDeep: "the tree is too deep"
             case .tooLarge: "a key or value is too large"
             case .wrongElement(let flags): "an element has the wrong flags \(flags)"
-            case .badBucket: "a bucket's entry is not one, or there are too many"
+            case .badBucket: "invalid bucket entry, or too many buckets"
             }
         }
     }
@@ -63,11 +63,11 @@ package enum BoltError: Error, Hashable, Sendable, CustomStringConvertible {
         case .damaged(let path, let page, let damage):
             "the snapshot \(path) is damaged at page \(page): \(damage.description)"
         case .outOfOrder(let bucket):
-            "what is to be written to bucket \(bucket) is not in order"
+            "cannot write bucket \(bucket): keys or buckets are out of order"
         case .badRow(let bucket, let keyBytes, let valueBytes):
             """
-            a row of bucket \(bucket) with a key of \(keyBytes) bytes and a value of \
-            \(valueBytes) cannot be in a snapshot
+            cannot write a record with a \(keyBytes)-byte key and a \(valueBytes)-byte value to \
+            snapshot bucket \(bucket): invalid size
             """
         }
     }

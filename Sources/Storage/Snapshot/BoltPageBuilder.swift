@@ -68,7 +68,7 @@ struct BoltPageBuilder {
 
     /// Appends the page's bytes, without what fills it up.
     func write(id: UInt64, overflow: UInt32, to bytes: inout [UInt8]) {
-        invariant(elements.count < 0xFFFF, "a page with \(elements.count) elements")
+        invariant(elements.count < 0xFFFF, "too many elements in a page: \(elements.count)")
         bytes.reserveCapacity(bytes.count + byteCount)
         bytes.append(littleEndian: id)
         bytes.append(littleEndian: kind.rawValue)

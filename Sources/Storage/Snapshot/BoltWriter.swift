@@ -13,13 +13,13 @@ package final class BoltWriter {
 
     /// Into an empty file. The page size is a power of two from 1 KiB to 64 KiB.
     package init(_ file: any DiskFile, pageSize: Int = 4096) {
-        invariant(BoltFormat.pageSizes.contains(pageSize), "no page size: \(pageSize)")
+        invariant(BoltFormat.pageSizes.contains(pageSize), "invalid page size \(pageSize)")
         pages = BoltPages(file, pageSize: pageSize)
     }
 
     /// Ends the bucket before and begins the next, which may stay empty.
     package func begin(bucket name: String) throws(BoltError) {
-        invariant(!isFinished, "a bucket after the end of a snapshot")
+        invariant(!isFinished, "bucket added to a finished snapshot")
         if let before = bucket?.name, !Array(before.utf8).span.precedes(Array(name.utf8).span) {
             throw .outOfOrder(bucket: name)
         }
@@ -31,9 +31,9 @@ package final class BoltWriter {
 
     /// Adds a row to the bucket begun last.
     package func add(_ key: Span<UInt8>, _ value: Span<UInt8>) throws(BoltError) {
-        invariant(!isFinished, "a row after the end of a snapshot")
+        invariant(!isFinished, "record added to a finished snapshot")
         guard let name = bucket?.name else {
-            invariant(false, "a row before the first bucket of a snapshot")
+            invariant(false, "record added to a snapshot before its first bucket")
             return
         }
         try check(bucket: name, keyBytes: key.count, valueBytes: value.count)

@@ -45,7 +45,7 @@ struct LogCollector {
         case .crc: break
         case .metadata: try add(metadata: data)
         case .entry: try add(try decode(data, "an entry"))
-        case .state: try add(state: try decode(data, "a state"))
+        case .state: try add(state: try decode(data, "a hard state"))
         case .snapshot:
             let bytes = Array(data)
             guard let marker = WAL.Marker(bytes, 0..<bytes.count) else {
@@ -87,7 +87,7 @@ struct LogCollector {
     private mutating func add(state new: HardState) throws(Contradiction) {
         let mayVote = new.term > state.term || state.vote == .none || new.vote == state.vote
         guard new.term >= state.term, new.commit >= state.commit, mayVote else {
-            throw Contradiction(reason: "the state \(new) cannot follow \(state)")
+            throw Contradiction(reason: "hard state \(new) cannot follow \(state)")
         }
         state = new
         if let install = installed, install.marker <= new.commit {
@@ -98,10 +98,10 @@ struct LogCollector {
 
     private mutating func add(_ entry: Entry) throws(Contradiction) {
         guard entry.index > .zero, entry.term > .zero else {
-            throw Contradiction(reason: "an entry without index or term")
+            throw Contradiction(reason: "entry has no index or term")
         }
         guard entry.index > state.commit else {
-            throw Contradiction(reason: "the committed entry \(entry.index) is written again")
+            throw Contradiction(reason: "committed entry \(entry.index) is overwritten")
         }
         if let start, entry.index <= start.index {
             return

@@ -70,29 +70,29 @@ struct SegmentReader {
         let claimed = Int(length & (1 << 56 - 1))
         let padding = -claimed & 7
         guard length >> 56 == (padding == 0 ? 0 : 0x80 | UInt64(padding)), claimed > 0 else {
-            return try judgeTorn(claimed: claimed, "the length is none that was ever written")
+            return try judgeTorn(claimed: claimed, "invalid record length")
         }
         guard claimed <= bytes.count - position - 8 - padding else {
-            return try judgeTorn(claimed: claimed, "the record ends behind the file")
+            return try judgeTorn(claimed: claimed, "record extends past the end of the file")
         }
         let body = (position + 8)..<(position + 8 + claimed)
         guard let record = Record(bytes, body) else {
-            return try judgeTorn(claimed: claimed, "the record's fields cannot be read")
+            return try judgeTorn(claimed: claimed, "cannot decode record")
         }
         guard let kind = Record.Kind(rawValue: record.kind) else {
-            return try judgeTorn(claimed: claimed, "no record has the type \(record.kind)")
+            return try judgeTorn(claimed: claimed, "unknown record type \(record.kind)")
         }
         if kind == .crc {
             try check(checksum: record)
             crc = CRC32C(record.crc)
         } else {
             guard position > 0 else {
-                throw Damage(reason: "the segment does not begin with a checksum")
+                throw Damage(reason: "segment does not start with a CRC record")
             }
             var rolled = crc
             rolled.update(bytes.span.extracting(record.data))
             guard rolled.value == record.crc else {
-                return try judgeTorn(claimed: claimed, "the checksum is wrong")
+                return try judgeTorn(claimed: claimed, "record does not match its CRC")
             }
             crc = rolled
         }
@@ -102,11 +102,11 @@ struct SegmentReader {
 
     private func check(checksum record: Record) throws(Damage) {
         guard record.data.isEmpty else {
-            throw Damage(reason: "a checksum record carries data")
+            throw Damage(reason: "CRC record contains data")
         }
         if position > 0 || expected != nil {
             guard record.crc == crc.value else {
-                throw Damage(reason: "the segment does not continue what comes before it")
+                throw Damage(reason: "CRC record does not match the preceding records")
             }
         }
     }
@@ -117,14 +117,14 @@ struct SegmentReader {
         let end = Bytes.endOfNonZero(in: bytes, position..<bytes.count)
         if end == position { return .end }
         guard isLast else {
-            throw Damage(reason: "something follows the end of a segment that is not the last")
+            throw Damage(reason: "unexpected data after the end of a segment that is not the last")
         }
         let sectorEnd = (position / Self.sectorBytes + 1) * Self.sectorBytes
         guard Bytes.firstNonZero(in: bytes, position..<min(sectorEnd, bytes.count)) == nil else {
-            throw Damage(reason: "a length is missing in a sector that was written")
+            throw Damage(reason: "record length is zero in a sector that was written")
         }
         guard end - position <= Self.tornBytesMax else {
-            throw Damage(reason: "a hole too far before the end to be a torn write")
+            throw Damage(reason: "zeroed region is too far from the end to be a torn write")
         }
         return .torn
     }
@@ -133,7 +133,7 @@ struct SegmentReader {
     private func judgeEndOfFile() throws(Damage) -> Step {
         guard position > 0 else { throw Damage(reason: "the segment is empty") }
         if Bytes.firstNonZero(in: bytes, position..<bytes.count) == nil { return .end }
-        guard isLast else { throw Damage(reason: "the file ends inside a length") }
+        guard isLast else { throw Damage(reason: "file ends inside a record's length field") }
         return .torn
     }
 
@@ -159,7 +159,7 @@ struct SegmentReader {
         }
         guard isTorn else { throw Damage(reason: reason) }
         guard end - position <= reach else {
-            throw Damage(reason: "\(reason), too far before the end to be a torn write")
+            throw Damage(reason: "\(reason), too far from the end to be a torn write")
         }
         return .torn
     }

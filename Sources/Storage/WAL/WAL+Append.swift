@@ -8,7 +8,7 @@ extension WAL {
         if let first = entries.first {
             invariant(
                 first.index <= lastIndex + 1,
-                "entry \(first.index) would leave a gap behind \(lastIndex)"
+                "entry \(first.index) would leave a gap after \(lastIndex)"
             )
         }
         for entry in entries {

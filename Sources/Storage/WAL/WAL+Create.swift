@@ -16,7 +16,12 @@ extension WAL {
         let directory = Path.withoutTrailingSlash(directory)
         do throws(DiskError) {
             if try exists(on: disk, directory: directory) {
-                throw DiskError(.alreadyExists, "create", directory, reason: "it has segments")
+                throw DiskError(
+                    .alreadyExists,
+                    "create",
+                    directory,
+                    reason: "WAL segments already exist"
+                )
             }
             let temporary = directory + ".tmp"
             try disk.removeAll(temporary)

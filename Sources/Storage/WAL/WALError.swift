@@ -24,26 +24,26 @@ package enum WALError: Error, Hashable, Sendable, CustomStringConvertible {
         case .absent(let directory):
             "no write-ahead log in \(directory)"
         case .exists(let directory):
-            "there is a write-ahead log in \(directory) already"
+            "a write-ahead log already exists in \(directory)"
         case .corrupt(let file, let offset, let index, let reason):
             """
-            the write-ahead log is damaged: \(file) at byte \(offset), before the entry \(index) \
-            was complete: \(reason). This is no torn write. Replace this member, or restore it \
-            from a backup; do not edit the file
+            the write-ahead log is damaged: \(file) at byte \(offset), at or before entry \
+            \(index): \(reason). This is not a torn write. Replace this member, or restore it from \
+            a backup; do not edit the file
             """
         case .noMarker(let directory, let index, let term):
             """
-            the write-ahead log in \(directory) has no snapshot marker with index \(index) and \
-            term \(term), or not all entries behind it: files are missing. Replace this member, \
-            or restore it from a backup
+            the write-ahead log in \(directory) is missing files: it lacks the snapshot marker \
+            with index \(index) and term \(term), or entries after it. Replace this member, or \
+            restore it from a backup
             """
         case .poisoned(let first):
             """
-            the write-ahead log takes nothing more since a write failed (\(first)): what is on \
-            disk is unknown until the log is opened again. Restart this member
+            the write-ahead log rejects writes after an earlier failure (\(first)): its state on \
+            disk is unknown until it is reopened. Restart this member
             """
         case .stopped:
-            "the log's writer was stopped"
+            "the WAL writer was stopped"
         }
     }
 }
