@@ -29,7 +29,7 @@ enum EntryCommand {
         } else if let request = try? ServerV2Request(serializedBytes: data) {
             self = EntryCommand(request, id: 0)
         } else {
-            self = .unknown("neither a request nor one of the v2 store", id: 0)
+            self = .unknown("neither a v3 nor a v2 request", id: 0)
         }
     }
 

@@ -44,7 +44,7 @@ struct LogCompaction {
             for entry in try log.entries(from: log.firstIndex, to: startedAt + 1) { note(entry) }
             bytesWhenConsidered = bytes
         } catch {
-            fatalError("the log does not have what it says: \(error)")
+            fatalError("cannot read entries within the Raft log's bounds: \(error)")
         }
     }
 

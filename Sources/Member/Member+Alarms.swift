@@ -18,7 +18,7 @@ extension Member {
         propose(request) { [weak self] result in
             guard case .failure(let error) = result else { return reply(true) }
             self?.logger.warning(
-                "an alarm could not be raised",
+                "failed to raise alarm",
                 metadata: ["alarm": "\(alarm)", "of": "\(id)", "why": "\(error)"]
             )
             reply(false)
@@ -54,7 +54,7 @@ extension Member {
             guard let self else { return }
             if isRaised {
                 logger.warning(
-                    "the backend has no room left within its quota; an alarm is raised",
+                    "backend quota exceeded; raised NOSPACE alarm",
                     metadata: [
                         "bytes": "\(spaceTaken)", "quota": "\(quota.limitBytes ?? 0)",
                     ]

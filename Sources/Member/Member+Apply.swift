@@ -22,11 +22,11 @@ extension Member {
     private func apply(_ entry: Entry) {
         invariant(
             entry.index == appliedIndex + 1,
-            "entry \(entry.index) is to be applied after \(appliedIndex)"
+            "cannot apply entry \(entry.index): applied index is \(appliedIndex)"
         )
         invariant(
             entry.index <= logWrites.durableIndex,
-            "entry \(entry.index) is to be applied, the log is durable to \(logWrites.durableIndex)"
+            "cannot apply entry \(entry.index): WAL is synced only to \(logWrites.durableIndex)"
         )
         appliedIndex = entry.index
         logCompaction.note(entry)
@@ -34,11 +34,11 @@ extension Member {
         case .normal: applyCommand(entry)
         case .confChange: applyChange(entry)
         case .confChangeV2:
-            fatalError("entry \(entry.index) is a joint change, which no member puts into a log")
+            fatalError("entry \(entry.index) is a ConfChangeV2, which no member proposes")
         }
         invariant(
             keyspace.consistentIndex == entry.index.rawValue,
-            "the keyspace is at \(keyspace.consistentIndex) after entry \(entry.index)"
+            "consistent index is \(keyspace.consistentIndex) after applying entry \(entry.index)"
         )
     }
 
@@ -70,7 +70,7 @@ extension Member {
             keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
         case .unknown(let reason, _):
             logger.error(
-                "an entry of the log means nothing here and is passed over",
+                "skipped unrecognized Raft entry",
                 metadata: ["index": "\(entry.index)", "why": "\(reason)"]
             )
             keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
@@ -93,7 +93,7 @@ extension Member {
         if request.hasClusterVersionSet {
             guard let version = ServerVersion(request.clusterVersionSet.ver) else {
                 logger.error(
-                    "the cluster version in the log cannot be read",
+                    "failed to parse cluster version in Raft entry",
                     metadata: ["version": "\(request.clusterVersionSet.ver)"]
                 )
                 keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)

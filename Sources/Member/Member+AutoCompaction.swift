@@ -20,13 +20,13 @@ extension Member {
             if case .failure(let error) = result, error != .compacted {
                 succeeded = false
                 logger.warning(
-                    "automatic compaction failed, and is tried again later",
+                    "failed auto compaction; will retry",
                     metadata: ["revision": "\(revision)", "why": "\(error)"]
                 )
             }
             autoCompaction?.finished(revision, succeeded: succeeded, at: now)
             if succeeded {
-                logger.info("compacted automatically", metadata: ["revision": "\(revision)"])
+                logger.info("completed auto compaction", metadata: ["revision": "\(revision)"])
             }
         }
     }

@@ -35,12 +35,12 @@ extension Member {
             try log.compact(to: target)
             logWrites.stage(WAL.Marker(index: target, term: term, confState: confState))
         } catch {
-            fatalError("the log cannot be cut off at \(target): \(error)")
+            fatalError("cannot compact the Raft log to \(target): \(error)")
         }
         logCompaction.forget(to: target)
         output.releaseLogBefore = target
         logger.info(
-            "compacted the log",
+            "compacted Raft logs",
             metadata: ["to": "\(target)", "applied": "\(appliedIndex)"]
         )
     }

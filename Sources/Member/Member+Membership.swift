@@ -130,7 +130,7 @@ extension Member {
         let result: Result<Waiters.Applied, EtcdError>
         if let error = applyIfPossible(proposed, at: entry) {
             logger.warning(
-                "a membership change of the log is not possible",
+                "rejected committed membership change",
                 metadata: ["node": "\(proposed.node)", "why": "\(error)"]
             )
             result = .failure(error)
@@ -178,7 +178,7 @@ extension Member {
 
     private func logUnreadable(_ entry: Entry, _ error: any Error) {
         logger.error(
-            "a membership change of the log cannot be read and is passed over",
+            "skipped membership change that cannot be decoded",
             metadata: ["index": "\(entry.index)", "why": "\(error)"]
         )
     }
@@ -193,7 +193,7 @@ extension Member {
     func setAttributes(_ attributes: MemberAttributes, of id: MemberID, at entry: Entry) {
         guard membership.setAttributes(attributes, of: id) else {
             logger.warning(
-                "attributes of a member that is not in the cluster",
+                "skipped attributes update of unknown member",
                 metadata: ["member": "\(id)"]
             )
             return keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
@@ -204,7 +204,7 @@ extension Member {
 
     func setClusterVersion(_ version: ServerVersion, at entry: Entry) {
         logger.info(
-            "cluster version",
+            "updated cluster version",
             metadata: [
                 "from": "\(membership.clusterVersion?.description ?? "not_decided")",
                 "to": "\(version)",
@@ -212,7 +212,7 @@ extension Member {
         )
         if version > configuration.serverVersion.withoutPatch {
             logger.error(
-                "the cluster's version is above this member's",
+                "cluster version is higher than this member's version",
                 metadata: ["own": "\(configuration.serverVersion)", "cluster": "\(version)"]
             )
         }

@@ -92,7 +92,7 @@ extension Member {
             try offer()
             return true
         } catch {
-            logger.debug("a proposal waits", metadata: ["why": "\(error)"])
+            logger.debug("proposal dropped by Raft; will retry", metadata: ["why": "\(error)"])
             return false
         }
     }

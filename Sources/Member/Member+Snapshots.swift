@@ -32,7 +32,7 @@ extension Member {
         // Raft may have found all of it in its log already.
         guard raft.restoring == snapshot.index else { return false }
         logger.info(
-            "installs a snapshot",
+            "applying snapshot",
             metadata: ["from": "\(message.from)", "index": "\(snapshot.index)"]
         )
         installation = .accepted
@@ -66,7 +66,7 @@ extension Member {
         snapshotsUnderWay.append(id)
         output.snapshots.append(message)
         logger.info(
-            "a member is too far behind for the log and is sent a snapshot",
+            "sending database snapshot to member that is behind the compacted Raft log",
             metadata: ["member": "\(id)", "log begins at": "\(log.firstIndex)"]
         )
     }
@@ -76,7 +76,7 @@ extension Member {
         do {
             try log.apply(snapshot)
         } catch {
-            fatalError("a snapshot at \(snapshot.index) was accepted and does not fit: \(error)")
+            fatalError("cannot apply accepted snapshot at index \(snapshot.index): \(error)")
         }
         installation = .logged(
             logWrites.stage(

@@ -73,14 +73,14 @@ extension Member {
         output.leaderChanged = true
         hasNewWork = true
         if state.leader == .none {
-            logger.info("lost the leader", metadata: ["leader": "\(former)", "term": "\(term)"])
+            logger.info("lost leader", metadata: ["leader": "\(former)", "term": "\(term)"])
             return
         }
         leaderSince = now
         upkeep.leaderChanged()
         for reader in reads.takeRound() { reader.reply(.leaderChanged) }
         logger.info(
-            state.role == .leader ? "became leader" : "follows a leader",
+            state.role == .leader ? "became leader" : "following leader",
             metadata: ["leader": "\(state.leader)", "term": "\(term)"]
         )
     }

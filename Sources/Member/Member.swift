@@ -159,7 +159,7 @@ package final class Member {
 extension Member {
     /// One unit of time has passed. After a stall messages that wait are to be given first, and
     /// ticks that were missed are not made up for: only leases, which clients count on in seconds,
-    /// are told of them. See etcd-facts 24 and 25.
+    /// are told of them.
     package func tick(missed: Int = 0) {
         now += 1
         raft.tick()
@@ -176,7 +176,7 @@ extension Member {
     package func receive(_ message: Message) {
         if let reason = message.reasonToRefuse {
             logger.warning(
-                "dropped a message of a peer",
+                "dropped Raft message from peer",
                 metadata: [
                     "from": "\(message.from)", "kind": "\(message.kind)", "why": "\(reason)",
                 ]
@@ -247,7 +247,7 @@ extension Member {
             try raft.step(message)
         } catch {
             logger.debug(
-                "a message was not taken",
+                "failed to process Raft message",
                 metadata: ["from": "\(message.from)", "kind": "\(message.kind)", "why": "\(error)"]
             )
         }

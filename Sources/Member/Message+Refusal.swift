@@ -7,16 +7,18 @@ extension Message {
         switch kind {
         case .storageAppend, .storageAppendResponse, .storageApply, .storageApplyResponse,
             .hup, .beat, .unreachable, .snapshotStatus, .checkQuorum, .forgetLeader:
-            return "a node says this only to itself"
+            return "local message type received from a peer"
         case .snapshot:
-            return "a snapshot comes with its rows, not as a message"
+            return "snapshot message without snapshot data"
         default:
             break
         }
         if from >= .localApplyThread || from == .none { return "no sender" }
-        if !responses.isEmpty { return "it carries responses" }
+        if !responses.isEmpty { return "message carries local responses" }
         // Joint consensus never reaches an etcd log: other members would die of it.
-        if entries.contains(where: { $0.kind == .confChangeV2 }) { return "a joint change" }
+        if entries.contains(where: { $0.kind == .confChangeV2 }) {
+            return "message contains a ConfChangeV2 entry"
+        }
         return nil
     }
 }

@@ -51,7 +51,7 @@ package struct PeerHash: Hashable, Sendable {
         revision = try header.signed("revision")
         term = try header.number("raft_term")
         guard let sum = UInt32(exactly: try value.number("hash")) else {
-            throw JSONError(offset: 0, reason: "hash is not a number of 32 bits")
+            throw JSONError(offset: 0, reason: "hash is not a 32-bit number")
         }
         hash = KeyspaceHash(
             hash: sum,
@@ -87,7 +87,7 @@ extension JSONValue {
     fileprivate init(parsingObject bytes: [UInt8]) throws(JSONError) {
         self = try JSONValue(parsing: bytes)
         guard case .object = self else {
-            throw JSONError(offset: 0, reason: "it is not an object")
+            throw JSONError(offset: 0, reason: "expected an object")
         }
     }
 }

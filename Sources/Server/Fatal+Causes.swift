@@ -7,7 +7,7 @@ import Storage
 extension Fatal {
     static func disk(_ error: DiskError) -> Fatal {
         switch error.kind {
-        case .noSpace: Fatal(.noSpace, "\(error)", remedy: "free space and start again")
+        case .noSpace: Fatal(.noSpace, "\(error)", remedy: "free up disk space and restart")
         case .locked:
             Fatal(
                 .locked,
@@ -15,7 +15,7 @@ extension Fatal {
                 remedy: "stop the other member that uses this data directory"
             )
         case .ioFailure:
-            Fatal(.diskFailure, "\(error)", remedy: "look at the disk, then start again")
+            Fatal(.diskFailure, "\(error)", remedy: "check the disk (`dmesg`), then restart")
         case .permissionDenied, .notFound, .alreadyExists, .tooLarge, .other, .crashed:
             Fatal(
                 .dataDirectory,
@@ -30,22 +30,29 @@ extension Fatal {
         case .disk(let cause):
             switch disk(cause).code {
             case .dataDirectory:
-                Fatal(.diskFailure, "\(error)", remedy: "look at the disk, then start again")
+                Fatal(.diskFailure, "\(error)", remedy: "check the disk (`dmesg`), then restart")
             default: disk(cause)
             }
         case .corrupt, .noMarker, .absent:
             Fatal(.corruption, "\(error)", remedy: "replace this member")
-        case .exists: Fatal(.foreignData, "\(error)", remedy: "look at the data directory")
+        case .exists:
+            Fatal(
+                .foreignData,
+                "\(error)",
+                remedy: "check that --data-dir is this member's data directory"
+            )
         case .poisoned, .stopped:
-            Fatal(.diskFailure, "\(error)", remedy: "look at the disk, then start again")
+            Fatal(.diskFailure, "\(error)", remedy: "check the disk (`dmesg`), then restart")
         }
     }
 
     static func lostEntries(upTo index: LogIndex) -> Fatal {
         Fatal(
             .corruption,
-            "this member has acknowledged entry \(index), and its log ends before that: the data "
-                + "directory is an old copy, or the disk has lost what was synced",
+            """
+            this member acknowledged entry \(index), but its WAL ends before it: the data \
+            directory is a stale copy, or the disk lost synced writes
+            """,
             remedy: "replace this member"
         )
     }
@@ -53,12 +60,12 @@ extension Fatal {
     static func backend(_ error: BackendError) -> Fatal {
         switch error.kind {
         case .noSpace, .mapFull:
-            Fatal(.noSpace, "\(error)", remedy: "free space and start again")
+            Fatal(.noSpace, "\(error)", remedy: "free up disk space and restart")
         case .corrupted, .badKey: Fatal(.corruption, "\(error)", remedy: "replace this member")
         case .permissionDenied, .notFound:
             Fatal(.dataDirectory, "\(error)", remedy: "make the data directory writable")
         case .ioFailure, .closed, .other:
-            Fatal(.diskFailure, "\(error)", remedy: "look at the disk, then start again")
+            Fatal(.diskFailure, "\(error)", remedy: "check the disk (`dmesg`), then restart")
         }
     }
 
@@ -76,25 +83,35 @@ extension Fatal {
         case .backend(let cause): backend(cause)
         case .keyspace(let cause): keyspace(cause)
         case .noLog: Fatal(.configuration, "\(error)", remedy: "set --initial-cluster")
-        case .otherMember: Fatal(.foreignData, "\(error)", remedy: "look at the data directory")
+        case .otherMember:
+            Fatal(
+                .foreignData,
+                "\(error)",
+                remedy: "check that --data-dir is this member's data directory"
+            )
         case .badMetadata, .logMissing, .logTooShort, .logTooNew, .badRecord:
             Fatal(.corruption, "\(error)", remedy: "replace this member")
         case .versionTooLow:
             Fatal(
                 .configuration,
                 "\(error)",
-                remedy: "raise --compatibility, or let etcdctl downgrade the cluster before"
+                remedy:
+                    "raise --compatibility, or first downgrade the cluster with `etcdctl downgrade`"
             )
-        case .raft: Fatal(.configuration, "\(error)", remedy: "look at the flags")
+        case .raft: Fatal(.configuration, "\(error)", remedy: "check the flags")
         case .nothingToForce:
-            Fatal(.configuration, "\(error)", remedy: "start it without --force-new-cluster")
+            Fatal(.configuration, "\(error)", remedy: "start without --force-new-cluster")
         case .removed:
-            Fatal(.removed, "\(error)", remedy: "force the cluster from another member's data")
+            Fatal(
+                .removed,
+                "\(error)",
+                remedy: "use --force-new-cluster on another member's data directory"
+            )
         case .addressTaken:
             Fatal(
                 .configuration,
                 "\(error)",
-                remedy: "give --initial-advertise-peer-urls that no other member has"
+                remedy: "set --initial-advertise-peer-urls to URLs that no other member uses"
             )
         }
     }

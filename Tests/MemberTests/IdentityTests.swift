@@ -88,7 +88,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", "the initial cluster names no member"),
+        ("", "--initial-cluster lists no members"),
         ("a", "URL scheme must be http, https, unix, or unixs: "),
         ("a=ftp://h:1", "URL scheme must be http, https, unix, or unixs: ftp://h:1"),
         ("a=http://h", "URL address does not have the form \"host:port\": http://h"),

@@ -74,7 +74,7 @@ extension RunningMembers {
                 directory: directory.path
             )
             #expect(restored.status == 0)
-            #expect(restored.output.contains("50 versions of keys"))
+            #expect(restored.output.contains("50 key versions"))
             #expect(restored.output.contains("revision 51"))
             let hash = try await run("hashkv", "bare.db")
             #expect(try await run("hashkv", "d").output == hash.output)
@@ -136,7 +136,7 @@ extension RunningMembers {
             file.close()
             let text = try await run("snapshot", "status", "text")
             #expect(text.status == ExitCode.corruption.rawValue)
-            #expect(text.errors.contains("no whole meta page"))
+            #expect(text.errors.contains("no valid meta page"))
         }
 
         @Test func `damage of a member's files is found and named`() async throws {

@@ -84,17 +84,17 @@ import Testing
                 ["--listen-client-urls=http://127.0.0.1:1"],
                 "--advertise-client-urls is required when --listen-client-urls is set explicitly"
             ),
-            (["--cert-file=/etc/cert.pem"], "TLS is not built yet"),
-            (["--client-cert-auth"], "TLS is not built yet"),
+            (["--cert-file=/etc/cert.pem"], "TLS is not implemented yet"),
+            (["--client-cert-auth"], "TLS is not implemented yet"),
             (["--auto-compaction-retention=soon"], "error parsing CompactionRetention"),
             (["--auto-compaction-mode=daily"], "unknown auto-compaction-mode \"daily\""),
             (["--auto-compaction-mode="], "undefined auto-compaction-mode"),
             (
                 ["--corrupt-check-time=1s", "--experimental-corrupt-check-time=2s"],
-                "contradict each other"
+                "--corrupt-check-time=1s conflicts with --experimental-corrupt-check-time=2s"
             ),
-            (["--config-file=/etc/etcd.yaml"], "a configuration file is not read"),
-            (["--auth-token=jwt"], "authentication is not built yet"),
+            (["--config-file=/etc/etcd.yaml"], "configuration files are not read"),
+            (["--auth-token=jwt"], "authentication is not implemented yet"),
             (["--feature-gates=Nonsense=true"], "unrecognized feature gate: Nonsense"),
             (["--feature-gates=LeaseCheckpoint"], "missing bool value for LeaseCheckpoint"),
             (["--feature-gates=LeaseCheckpoint=so"], "invalid value of LeaseCheckpoint: so"),
@@ -146,7 +146,7 @@ import Testing
     func `names without effect are taken and listed`(argument: String) throws {
         let warnings = try settings([argument]).warnings
         #expect(warnings.count == 1)
-        #expect(warnings.first?.contains("has no effect here") == true)
+        #expect(warnings.first?.contains("has no effect in etcd-member") == true)
     }
 
     @Test(
@@ -210,7 +210,7 @@ import Testing
 
     @Test func `a feature gate without effect is listed`() throws {
         let warnings = try settings(["--feature-gates=SetMemberLocalAddr=true"]).warnings
-        #expect(warnings == ["feature gate SetMemberLocalAddr has no effect here"])
+        #expect(warnings == ["feature gate SetMemberLocalAddr has no effect in etcd-member"])
     }
 
     @Test func `variables stand in for flags that are not given`() throws {

@@ -121,10 +121,10 @@ extension RunningMembers {
 
             let twice = try run(arguments)
             #expect(twice.status == ExitCode.dataDirectory.rawValue)
-            #expect(twice.errors.contains("salvaged.db exists"))
+            #expect(twice.errors.contains("salvaged.db already exists"))
             let started = try run(["--data-dir=\(copy)"])
             #expect(started.status == ExitCode.retired.rawValue)
-            #expect(started.errors.contains("a snapshot was salvaged from these files"))
+            #expect(started.errors.contains("a snapshot was salvaged from this directory"))
             // Not the original.
             #expect(try FileDisk().status(data + "/retired") == nil)
             // What a directory is stamped for does not keep its keys from being got out again.
@@ -145,8 +145,8 @@ extension RunningMembers {
                 let started = try run(["--data-dir=\(path("old"))"] + extra)
                 #expect(started.status == ExitCode.retired.rawValue)
                 for text in [
-                    "is retired since 2026-11-22T10:15:00Z", "kept only for safety",
-                    "the majority of default/orders was lost", "its data lives on in cluster 5c1f",
+                    "was retired at 2026-11-22T10:15:00Z", "kept only as a safety copy",
+                    "the majority of default/orders was lost", "its data is now in cluster 5c1f",
                 ] {
                     #expect(started.errors.contains(text), "\(started.errors)")
                 }
@@ -161,12 +161,12 @@ extension RunningMembers {
                 "snapshot", "salvage", "--data-dir", path("empty"), "--output", output,
             ])
             #expect(nothing.status == ExitCode.dataDirectory.rawValue)
-            #expect(nothing.errors.contains("there is no log"))
+            #expect(nothing.errors.contains("no WAL found"))
             #expect(try FileDisk().list(path("empty")).isEmpty)
             let unnamed = try run(["snapshot", "salvage", "--output", output])
-            #expect(unnamed.errors.contains("--data-dir is missing"))
+            #expect(unnamed.errors.contains("--data-dir is required"))
             let surplus = try run(["snapshot", "salvage", "x"])
-            #expect(surplus.errors.contains("takes flags only, not 'x'"))
+            #expect(surplus.errors.contains("takes only flags, got argument 'x'"))
             try FileDisk().createDirectory(path("theirs/member/snap"))
             try FileDisk().replace(path("theirs/member/snap/db"), with: [1])
             let theirs = try run([
@@ -175,7 +175,7 @@ extension RunningMembers {
             #expect(theirs.status == ExitCode.foreignData.rawValue)
             let ours = try run(["wal", "raise-commit", path("empty")])
             #expect(ours.status == ExitCode.foreignData.rawValue)
-            #expect(ours.errors.contains("not the data directory of a real etcd"))
+            #expect(ours.errors.contains("not an upstream etcd data directory"))
         }
     }
 }

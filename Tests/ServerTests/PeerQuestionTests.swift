@@ -192,7 +192,7 @@ extension RunningMembers {
                     try await cluster.start(2, extra: check)
                 }
                 #expect(error?.code == .corruption)
-                #expect(error?.what.contains("the data differ") == true)
+                #expect(error?.what.contains("this member's hash differs") == true)
                 // Nothing of it is left open.
                 try await cluster.start(2)
                 // One that is right does not start beside it either, and does not blame its data.

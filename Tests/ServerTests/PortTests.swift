@@ -121,7 +121,7 @@ extension RunningMembers {
                     headers: sender.headers()
                 )
                 #expect(snapshot.status == 400)
-                #expect(snapshot.body == "the body ends before the snapshot\n")
+                #expect(snapshot.body == "request body ends before the snapshot data\n")
             }
         }
 

@@ -33,7 +33,7 @@ extension RunningMembers {
                 let added = try await first.memberAddLearner(peerURLs: [machines.peerURL(1)])
                 try await machines.start(1, "m0,m1", state: "existing")
                 try await machines.waitForEqualIndex()
-                #expect(machines.log.contains("installs a snapshot"))
+                #expect(machines.log.contains("applying snapshot"))
 
                 // It votes, it goes on from its own files, and the log goes on behind the snapshot.
                 let learner = MemberID(rawValue: added.member.id)

@@ -155,7 +155,7 @@ extension Member {
             self?.leaseBook.revokesUnderWay -= 1
             guard case .failure(let error) = result, error != .leaseNotFound else { return }
             self?.logger.warning(
-                "a lease whose time is over could not be revoked",
+                "failed to revoke expired lease",
                 metadata: ["lease": "\(id)", "why": "\(error)"]
             )
         }

@@ -31,7 +31,7 @@ struct ApplyQueue {
 
     /// Ends the portion whose entries have all been taken, and gives its responses.
     mutating func finishPortion() -> [Message] {
-        invariant(isAtEndOfPortion, "a portion ends before its entries")
+        invariant(isAtEndOfPortion, "apply batch finished with entries left")
         position = 0
         return portions.removeFirst().responses
     }

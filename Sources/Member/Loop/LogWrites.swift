@@ -68,7 +68,7 @@ struct LogWrites {
             // can replace the end of the log.
             invariant(
                 entries.last.map { first.index == $0.index + 1 } ?? true,
-                "entry \(first.index) does not continue what is staged"
+                "entry \(first.index) does not follow the staged entries"
             )
             entries.append(contentsOf: message.entries)
             mustSync = true
@@ -87,7 +87,10 @@ struct LogWrites {
     /// Gives the number of the batch that it will be in.
     @discardableResult
     mutating func stage(_ marker: WAL.Marker) -> UInt64 {
-        invariant(entries.isEmpty || marker.index < entries[0].index, "a marker behind entries")
+        invariant(
+            entries.isEmpty || marker.index < entries[0].index,
+            "snapshot marker is not before the staged entries"
+        )
         self.marker = marker
         mustSync = true
         return nextNumber
@@ -104,7 +107,7 @@ struct LogWrites {
     }
 
     private mutating func takeAll() -> (number: UInt64, batch: LogBatch) {
-        invariant(held.isEmpty, "a vote is asked for without a new term")
+        invariant(held.isEmpty, "vote requested without a new term")
         let number = nextNumber
         nextNumber += 1
         let batch = LogBatch(
@@ -131,7 +134,7 @@ struct LogWrites {
 
     /// All batches up to this number are durable: gives the responses that may go now, in order.
     mutating func logged(_ number: UInt64) -> [Message] {
-        invariant(number < nextNumber, "log batch \(number) was never handed over")
+        invariant(number < nextNumber, "WAL batch \(number) was never submitted")
         let done = inFlight.prefix { $0.number <= number }
         inFlight.removeFirst(done.count)
         for write in done {

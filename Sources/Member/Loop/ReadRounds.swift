@@ -37,7 +37,7 @@ struct ReadRounds {
 
     /// Begins a round; its context tells its answer from that of an earlier one.
     mutating func begin(context: [UInt8], at tick: Tick) {
-        invariant(isDue, "a read round begins while another is under way")
+        invariant(isDue, "ReadIndex round started while another is in progress")
         round = Round(context: context, readers: next, askedAt: tick)
         next = []
     }

@@ -8,7 +8,7 @@ struct ClusterURL: Hashable, Sendable {
         let text = ClusterURL.trimmed(text)
         // The zone of an IPv6 address may stand behind one.
         guard text.replacing("%25", with: "").utf8.allSatisfy(ClusterURL.isPlain) else {
-            throw ClusterConfigurationError("URL has characters that no URL may have: \(text)")
+            throw ClusterConfigurationError("URL contains invalid characters: \(text)")
         }
         guard let separator = ClusterURL.schemeEnd(of: text) else {
             throw ClusterConfigurationError(

@@ -27,7 +27,7 @@ package struct InitialCluster: Hashable, Sendable {
             urls[name, default: []].append(parts.count > 1 ? String(parts[1]) : "")
         }
         guard !names.isEmpty else {
-            throw ClusterConfigurationError("the initial cluster names no member")
+            throw ClusterConfigurationError("--initial-cluster lists no members")
         }
         var members: [MemberInfo] = []
         for name in names {

@@ -21,7 +21,7 @@ extension MemberInfo {
             var members: [MemberInfo] = []
             for item in items { members.append(try MemberInfo(item)) }
             return members
-        default: throw JSONError(offset: 0, reason: "a list of members was expected")
+        default: throw JSONError(offset: 0, reason: "expected a list of members")
         }
     }
 

@@ -50,7 +50,7 @@ extension Membership {
         for (key, _) in try rows(.membersRemoved) {
             let text = String(decoding: key, as: UTF8.self)
             guard let id = MemberID(hex: text) else {
-                throw Membership.bad(.membersRemoved, key, "the key is not a member's id")
+                throw Membership.bad(.membersRemoved, key, "key is not a member ID")
             }
             markRemoved(id)
         }

@@ -38,13 +38,13 @@ extension Membership {
     package init(v2Store bytes: [UInt8]) throws(JSONError) {
         let root = try JSONValue(parsing: bytes)["Root"]
         guard let cluster = try root?.child("0") else {
-            throw JSONError(offset: 0, reason: "the store has no directory /0")
+            throw JSONError(offset: 0, reason: "v2 store has no directory /0")
         }
         var members: [MemberInfo] = []
         for (name, node) in try cluster.child("members")?.children() ?? [] {
             let id = try Membership.id(name)
             guard !members.contains(where: { $0.id == id }) else {
-                throw JSONError(offset: 0, reason: "the member \(id) is there twice")
+                throw JSONError(offset: 0, reason: "duplicate member \(id)")
             }
             members.append(try MemberInfo(id: id, v2Node: node))
         }
@@ -55,7 +55,7 @@ extension Membership {
         }
         if let text = try cluster.child("version")?.text("Value") {
             guard let version = ServerVersion(text) else {
-                throw JSONError(offset: 0, reason: "the cluster version is not a version")
+                throw JSONError(offset: 0, reason: "invalid cluster version")
             }
             setClusterVersion(version)
         }
@@ -63,7 +63,7 @@ extension Membership {
 
     private static func id(_ name: String) throws(JSONError) -> MemberID {
         guard let id = MemberID(hex: name) else {
-            throw JSONError(offset: 0, reason: "the name of a node is not a member's id")
+            throw JSONError(offset: 0, reason: "v2 node name is not a member ID")
         }
         return id
     }
@@ -86,7 +86,7 @@ extension MemberInfo {
 
     fileprivate init(id: MemberID, v2Node node: JSONValue) throws(JSONError) {
         guard let raft = try node.child("raftAttributes") else {
-            throw JSONError(offset: 0, reason: "the member \(id) has no raftAttributes")
+            throw JSONError(offset: 0, reason: "member \(id) has no raftAttributes")
         }
         let value = try JSONValue(parsing: Array(raft.text("Value").utf8))
         var member = MemberInfo(

@@ -76,7 +76,7 @@ extension MembershipChange {
         guard member.id.node == change.node else {
             throw JSONError(
                 offset: 0,
-                reason: "a change of node \(change.node) describes member \(member.id)"
+                reason: "configuration change for node \(change.node) describes member \(member.id)"
             )
         }
         return member

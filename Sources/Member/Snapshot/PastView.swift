@@ -45,7 +45,9 @@ package final class PastView: BackendView {
     ) throws(BackendError) {
         let compacted = try lastOfBase()
         guard compacted <= revision else {
-            throw flaw("revision \(revision) is compacted; the first that is left is \(compacted)")
+            throw flaw(
+                "revision \(revision) is compacted; the oldest available revision is \(compacted)"
+            )
         }
         var last: Int64 = 0
         var goesOn = true
@@ -61,7 +63,7 @@ package final class PastView: BackendView {
             goesOn = body(key, value)
             return goesOn
         }
-        if isDamaged { throw flaw("a row of the snapshot has no revision as its key") }
+        if isDamaged { throw flaw("snapshot has a record whose key is not a revision") }
         // Rows of the last revisions may have been compacted, but they were there.
         var reached = max(last, compacted)
         var sub: Int64 = 0
@@ -76,7 +78,7 @@ package final class PastView: BackendView {
                 let main = event.kv.modRevision
                 guard main <= revision else { break }
                 guard main == reached || main == reached + 1 else {
-                    throw flaw("revision \(main) follows \(reached)")
+                    throw flaw("revision \(main) is out of sequence after \(reached)")
                 }
                 sub = main == reached ? sub + 1 : 0
                 reached = main
@@ -94,7 +96,9 @@ package final class PastView: BackendView {
             }
         }
         guard !goesOn || reached >= revision || revision == .max else {
-            throw flaw("they end with revision \(reached), before \(revision)")
+            throw flaw(
+                "the data ends at revision \(reached), before the requested revision \(revision)"
+            )
         }
     }
 
@@ -174,7 +178,7 @@ package final class PastView: BackendView {
     private static let shortestTTL: Int64 = 5
 
     private func flaw(_ what: String) -> BackendError {
-        BackendError(kind: .corrupted, operation: "read the deltas", path: "", detail: what)
+        BackendError(kind: .corrupted, operation: "replay delta log", path: "", detail: what)
     }
 
     package func close() { base.close() }

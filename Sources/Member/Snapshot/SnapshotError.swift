@@ -23,15 +23,15 @@ package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .file(let error): error.description
         case .backend(let error): error.description
-        case .row(let error): "the snapshot cannot be used: \(error.description)"
+        case .row(let error): "invalid snapshot: \(error.description)"
         case .missing(let bucket): "the snapshot has no bucket \(bucket.rawValue)"
         case .badMeta(let key, let reason):
-            "the snapshot's record \(key) of bucket meta cannot be read: \(reason)"
+            "cannot read record \(key) in the snapshot's meta bucket: \(reason)"
         case .notEmpty(let bucket):
-            "a snapshot is loaded into an empty store only, and \(bucket.rawValue) has rows"
+            "cannot load a snapshot into a non-empty backend: bucket \(bucket.rawValue) has records"
         case .store(let error): error.description
         case .otherIndex(let file, let message):
-            "the file holds the state at index \(file), the message speaks of \(message)"
+            "snapshot file is at index \(file), but its Raft message says index \(message)"
         }
     }
 }

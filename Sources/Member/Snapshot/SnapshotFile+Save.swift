@@ -33,9 +33,9 @@ extension SnapshotFile {
     static func misread(_ file: any DiskFile) -> BackendError {
         BackendError(
             kind: .ioFailure,
-            operation: "read again",
+            operation: "verify",
             path: file.path,
-            detail: "it does not hold what was written to it"
+            detail: "data read back differs from the data written"
         )
     }
 }

@@ -26,7 +26,7 @@ struct RecoveredState {
         hardState.commit = max(hardState.commit, applied)
         invariant(
             hardState.commit <= contents.lastIndex,
-            "the log ends at \(contents.lastIndex) and was opened with commit \(hardState.commit)"
+            "commit index \(hardState.commit) is beyond the last WAL index \(contents.lastIndex)"
         )
         log = MemoryLog(
             snapshot: Snapshot(
@@ -64,7 +64,7 @@ struct RecoveredState {
                 entry.kind == .normal ? EntryCommand.clusterVersion(in: entry.data) : nil
             }
         } catch {
-            fatalError("the log does not have what it says: \(error)")
+            fatalError("cannot read entries within the Raft log's bounds: \(error)")
         }
     }
 }

@@ -42,45 +42,44 @@ package enum StartError: Error, Hashable, Sendable, CustomStringConvertible {
         case .backend(let error): error.description
         case .keyspace(let error): "\(error)"
         case .badMetadata(let directory):
-            "the write-ahead log in \(directory) does not say to which member it belongs"
+            "the write-ahead log in \(directory) has no valid member ID in its metadata"
         case .noLog(let directory):
-            "there is no write-ahead log in \(directory) and no initial cluster to begin one for"
+            "no write-ahead log in \(directory), and no initial cluster to bootstrap from"
         case .logMissing(let directory, let applied):
             """
-            the keyspace holds the log's effects up to index \(applied), but there is no \
-            write-ahead log in \(directory); starting without it could lose acknowledged writes. \
-            Bring the log back or replace this member
+            the backend has applied entries up to index \(applied), but there is no write-ahead \
+            log in \(directory); starting without it could lose acknowledged writes. Put the log \
+            back if you have it
             """
         case .otherMember(let found, let cluster):
             "the data directory belongs to member \(found) of cluster \(cluster)"
         case .logTooShort(let last, let applied):
             """
-            the write-ahead log ends at index \(last), but the keyspace holds the log's effects \
-            up to index \(applied); the log has lost entries. Replace this member
+            the write-ahead log has lost entries: it ends at index \(last), but the backend has \
+            applied entries up to index \(applied)
             """
         case .logTooNew(let marker, let applied):
             """
-            the write-ahead log begins after index \(marker), but the keyspace holds the log's \
-            effects only up to index \(applied); entries between them are missing. Replace this \
-            member
+            entries are missing: the write-ahead log starts after index \(marker), but the backend \
+            has applied entries only up to index \(applied)
             """
         case .badRecord(let bucket, let key, let reason):
-            "the record \(key) in bucket \(bucket) cannot be read: \(reason)"
+            "cannot read record \(key) in bucket \(bucket): \(reason)"
         case .versionTooLow(let own, let cluster):
             """
             invalid downgrade; server version is lower than determined cluster version: \
             \(own), \(cluster)
             """
         case .raft(let reason):
-            "consensus cannot start: \(reason)"
+            "cannot start Raft: \(reason)"
         case .nothingToForce(let directory):
-            "the write-ahead log in \(directory) is empty: there is no cluster to be forced"
+            "cannot force a new cluster: the write-ahead log in \(directory) is empty"
         case .removed(let id):
-            "member \(id) was removed from the cluster, which cannot be forced to be this member"
+            "cannot force a new cluster: member \(id) was removed from the cluster"
         case .addressTaken(let id, let peerURLs):
             """
-            member \(id) is not in the cluster, as far as its log goes, and another one has its \
-            peer URLs \(peerURLs.joined(separator: ","))
+            member \(id) is not in the cluster according to its write-ahead log, and another \
+            member has its peer URLs \(peerURLs.joined(separator: ","))
             """
         }
     }

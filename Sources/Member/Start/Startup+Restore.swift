@@ -88,7 +88,7 @@ extension Startup {
             throw .badRecord(
                 bucket: Bucket.key.rawValue,
                 key: "\(summary.revision)",
-                reason: "the revision cannot be raised by \(amount)"
+                reason: "bumping the revision by \(amount) would overflow"
             )
         }
         return RecordKey(

@@ -163,7 +163,7 @@ extension Startup {
         do {
             return try metadata.serializedBytes()
         } catch {
-            fatalError("two numbers cannot be encoded: \(error)")
+            fatalError("cannot encode WAL metadata: \(error)")
         }
     }
 

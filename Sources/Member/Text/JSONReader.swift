@@ -12,7 +12,7 @@ struct JSONReader {
     mutating func document() throws(JSONError) -> JSONValue {
         let value = try value(depth: 0)
         skipSpace()
-        guard position == bytes.count else { throw error("something follows the value") }
+        guard position == bytes.count else { throw error("unexpected data after the value") }
         return value
     }
 
@@ -68,7 +68,7 @@ struct JSONReader {
         _ value: JSONValue
     ) throws(JSONError) -> JSONValue {
         let expected = Array(word.description.utf8)
-        guard bytes[position...].starts(with: expected) else { throw error("unknown word") }
+        guard bytes[position...].starts(with: expected) else { throw error("invalid literal") }
         position += expected.count
         return value
     }
@@ -80,7 +80,7 @@ struct JSONReader {
         skipDigits()
         guard position > digits else { throw error("a digit was expected") }
         if bytes[digits] == UInt8(ascii: "0"), position > digits + 1 {
-            throw error("a number begins with 0")
+            throw error("number has a leading zero")
         }
         if take(".") {
             isWhole = false
@@ -117,11 +117,11 @@ struct JSONReader {
                 content.append(byte)
             }
         }
-        throw error("the string does not end")
+        throw error("unterminated string")
     }
 
     private mutating func escape() throws(JSONError) -> [UInt8] {
-        guard let byte = peek else { throw error("the string does not end") }
+        guard let byte = peek else { throw error("unterminated string") }
         position += 1
         switch byte {
         case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): return [byte]

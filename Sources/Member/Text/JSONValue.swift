@@ -83,7 +83,7 @@ extension JSONValue {
             default: nil
             }
         guard let number else {
-            throw JSONError(offset: 0, reason: "\(name) is not a whole number")
+            throw JSONError(offset: 0, reason: "\(name) is not an integer")
         }
         return number
     }

@@ -11,7 +11,11 @@ enum CheckCommands {
         name: "check wal",
         operands: "PATH",
         operandCount: 1...1,
-        meaning: "Reads a write-ahead log, ours or etcd's: a data directory or its wal directory.",
+        meaning:
+            """
+            Verify the write-ahead log (WAL) of etcd-member or etcd. PATH is a data directory or \
+            its wal directory.
+            """,
         flags: [],
         examples: ["etcd-member check wal /var/lib/etcd"]
     ) { call throws(Fatal) in
@@ -56,8 +60,10 @@ enum CheckCommands {
         if let torn = contents.tornTail {
             print(
                 "torn write",
-                "\(torn.file) from byte \(torn.offset) on: cut off by a loss of power, never "
-                    + "acknowledged; the next start cuts it away"
+                """
+                \(torn.file) from byte \(torn.offset): interrupted by a power loss and never \
+                acknowledged; the next start truncates it
+                """
             )
         }
         print("verdict", "good")
@@ -75,8 +81,8 @@ enum CheckCommands {
         }
         throw Fatal(
             .failure,
-            "there is no directory \(path)",
-            remedy: "name a data directory, or the directory of a log"
+            "directory \(path) not found",
+            remedy: "specify a data directory or a WAL directory"
         )
     }
 
@@ -84,13 +90,17 @@ enum CheckCommands {
         name: "check store",
         operands: "PATH",
         operandCount: 1...1,
-        meaning: "Reads every row of a member's keyspace: a data directory or its store directory.",
+        meaning:
+            """
+            Verify every record in a member's backend. PATH is a data directory or its store \
+            directory.
+            """,
         flags: [
             Flag(
                 "in-process",
                 .boolean,
                 "false",
-                "Read in this process: LMDB does not survive every damaged page."
+                "Read in this process instead of a child process. A damaged page can crash LMDB."
             )
         ],
         examples: ["etcd-member check store /var/lib/etcd"]
@@ -117,8 +127,10 @@ enum CheckCommands {
         case .killed(let signal):
             print(
                 "verdict",
-                "DAMAGED: reading \(directory)/data.mdb ended the reader by signal \(signal): a "
-                    + "page is not what it was. Replace this member, or restore it from a backup"
+                """
+                DAMAGED: the process reading \(directory)/data.mdb was killed by signal \(signal), \
+                which indicates a damaged page; replace this member, or restore it from a backup
+                """
             )
             return .corruption
         }
@@ -128,7 +140,7 @@ enum CheckCommands {
         name: "check snapshot",
         operands: "FILE",
         operandCount: 1...1,
-        meaning: "Reads every page and row of a snapshot file, and compares its checksum.",
+        meaning: "Verify every page and record of a snapshot file, and its checksum.",
         flags: [],
         examples: ["etcd-member check snapshot backup.db"]
     ) { call throws(Fatal) in
@@ -146,8 +158,9 @@ enum CheckCommands {
         var report = StoreReport(view)
         switch checksum {
         case .right: report.note("checksum", "right")
-        case .absent: report.note("checksum", "none: the file is a bare database")
-        case .wrong: report.problem("the checksum behind the database is not that of the database")
+        case .absent: report.note("checksum", "none (a database file, not a saved snapshot)")
+        case .wrong:
+            report.problem("the checksum at the end of the file does not match the database")
         }
         return tell(report)
     }

@@ -37,17 +37,17 @@ struct Command: Sendable {
             do throws(DiskError) {
                 return try disk.open(path, .read)
             } catch {
-                throw Fatal(.failure, "\(error)", remedy: "name a file that can be read")
+                throw Fatal(.failure, "\(error)", remedy: "specify a readable file")
             }
         }
     }
 
-    static let help = Flag("help", .boolean, "false", "Print this text and exit.", shorthand: "h")
+    static let help = Flag("help", .boolean, "false", "Print this help and exit.", shorthand: "h")
     static let writeOut = Flag(
         "write-out",
         .oneOf(OutputFormat.allCases.map(\.rawValue)),
         "simple",
-        "Form of the output: simple, table, json or fields.",
+        "Output format: simple, table, json or fields.",
         shorthand: "w"
     )
 
@@ -86,9 +86,11 @@ struct Command: Sendable {
             throw Fatal(
                 .configuration,
                 command.operands.isEmpty
-                    ? "\(command.name) takes flags only, not '\(flags.operands[0])'"
-                    : "\(command.name) takes \(command.operands), not \(flags.operands.count) "
-                        + "operands",
+                    ? "\(command.name) takes only flags, got argument '\(flags.operands[0])'"
+                    : """
+                    \(command.name) expects \(command.operands), got \(flags.operands.count) \
+                    argument(s)
+                    """,
                 remedy: "see etcd-member \(command.name) --help"
             )
         }

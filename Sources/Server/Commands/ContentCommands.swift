@@ -10,7 +10,7 @@ enum ContentCommands {
         name: "snapshot get",
         operands: "FILE KEY",
         operandCount: 2...2,
-        meaning: "Prints the value that a key has in a snapshot file.",
+        meaning: "Print the value of a key in a snapshot file.",
         flags: [],
         examples: [
             "etcd-member snapshot get backup.db /registry/pods/default/web",
@@ -22,7 +22,11 @@ enum ContentCommands {
         request.key = Data(key.utf8)
         let keyspace = try keyspace(in: call.operand, call)
         guard !key.isEmpty, let found = try read(request, keyspace).kvs.first else {
-            throw Fatal(.failure, "there is no key \(key)", remedy: "give all of its name")
+            throw Fatal(
+                .failure,
+                "there is no key \(key)",
+                remedy: "specify the full key, not a prefix"
+            )
         }
         try print(Array(found.value) + [UInt8(ascii: "\n")])
         return .stopped
@@ -32,12 +36,13 @@ enum ContentCommands {
         name: "snapshot diff",
         operands: "OLD NEW",
         operandCount: 2...2,
-        meaning: """
-            Prints the keys that came (+), went (-) or have another value (~) from one snapshot \
-            file to another.
+        meaning:
+            """
+            List the keys that were added (+), deleted (-) or changed (~) between two snapshot \
+            files.
             """,
         flags: [
-            Flag("prefix", .text, "", "Only keys that begin with this."), Command.writeOut,
+            Flag("prefix", .text, "", "Compare only keys with this prefix."), Command.writeOut,
         ],
         examples: [
             "etcd-member snapshot diff before.db after.db --prefix /registry/pods/",
@@ -77,7 +82,7 @@ enum ContentCommands {
         do throws(EtcdError) {
             return try keyspace.range(request)
         } catch {
-            throw Fatal(.failure, error.message, remedy: "take another snapshot file")
+            throw Fatal(.failure, error.message, remedy: "use another snapshot file")
         }
     }
 
@@ -86,8 +91,8 @@ enum ContentCommands {
         guard StandardStream.output.write(bytes) else {
             throw Fatal(
                 .diskFailure,
-                "the output cannot be written",
-                remedy: "free some space where it goes"
+                "cannot write to standard output",
+                remedy: "check that the destination has free space"
             )
         }
     }

@@ -10,9 +10,9 @@ enum HashCommand {
         name: "hashkv",
         operands: "PATH",
         operandCount: 1...1,
-        meaning: "Prints the HashKV and the number of keys of a data directory or a snapshot file.",
+        meaning: "Print the KV hash and key count of a data directory or a snapshot file.",
         flags: [
-            Flag("rev", .unsigned, "0", "The last revision to cover; 0 is the latest."),
+            Flag("rev", .unsigned, "0", "Highest revision to hash; 0 means the latest."),
             Command.writeOut,
         ],
         examples: [
@@ -43,8 +43,11 @@ enum HashCommand {
             throw Fatal(
                 .failure,
                 error.message,
-                remedy: "the revisions here go from \(max(1, keyspace.compactRevision)) to "
-                    + "\(keyspace.revision)"
+                remedy:
+                    """
+                    available revisions are \(max(1, keyspace.compactRevision)) to \
+                    \(keyspace.revision)
+                    """
             )
         }
         return .stopped
@@ -68,7 +71,7 @@ enum StorePath {
         throw Fatal(
             .failure,
             "\(path) has no member/store/data.mdb",
-            remedy: "name a data directory of etcd-member, or a snapshot file"
+            remedy: "specify an etcd-member data directory or a snapshot file"
         )
     }
 

@@ -8,11 +8,12 @@ enum LogCommands {
         name: "wal raise-commit",
         operands: "PATH",
         operandCount: 1...1,
-        meaning: """
-            Counts every entry in the log of a real etcd's data directory as committed. Etcd drops \
-            those above the commit index when it is then started with --force-new-cluster, \
-            although they may have been acknowledged. Only for a copy of the newest log that is \
-            left of a lost majority.
+        meaning:
+            """
+            Mark every WAL entry in an upstream etcd data directory as committed. Otherwise etcd \
+            --force-new-cluster discards entries above the commit index, even though they may have \
+            been acknowledged. Use only after quorum loss, on a copy of the most up-to-date \
+            surviving member.
             """,
         flags: [Command.writeOut],
         examples: ["etcd-member wal raise-commit /tmp/copy.etcd -w json"]
@@ -50,9 +51,12 @@ enum LogCommands {
         }
         throw Fatal(
             .foreignData,
-            "there is no \(database): this is not the data directory of a real etcd",
-            remedy: "for one of etcd-member use snapshot salvage, or start it with "
-                + "--force-new-cluster"
+            "\(database) not found, so this is not an upstream etcd data directory",
+            remedy:
+                """
+                for etcd-member data, use `snapshot salvage` or start the member with \
+                --force-new-cluster
+                """
         )
     }
 }

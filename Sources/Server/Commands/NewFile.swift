@@ -36,6 +36,10 @@ enum NewFile {
         } catch {
             throw .disk(error)
         }
-        throw Fatal(.dataDirectory, "\(path) exists", remedy: "name a file that does not exist")
+        throw Fatal(
+            .dataDirectory,
+            "\(path) already exists",
+            remedy: "choose a path that does not exist"
+        )
     }
 }

@@ -18,14 +18,18 @@ enum OwnProgram {
         guard code == 0 else {
             throw Fatal(
                 .failure,
-                "cannot start another process: \(unsafe String(cString: strerror(code)))",
-                remedy: "give --in-process"
+                "cannot start a child process: \(unsafe String(cString: strerror(code)))",
+                remedy: "retry with --in-process"
             )
         }
         var status: Int32 = 0
         while unsafe waitpid(pid, &status, 0) < 0 {
             guard errno == EINTR else {
-                throw Fatal(.failure, "lost process \(pid)", remedy: "give --in-process")
+                throw Fatal(
+                    .failure,
+                    "cannot wait for child process \(pid)",
+                    remedy: "retry with --in-process"
+                )
             }
         }
         // As the macros of wait(2) take a status apart.

@@ -10,14 +10,15 @@ enum PastCommand {
         name: "snapshot at",
         operands: "FILE [DELTA...]",
         operandCount: 1...Int.max,
-        meaning: """
-            Writes the snapshot that would have been taken at a revision: a later one cut off \
-            there, or an earlier one brought forward by deltas, which `etcd-operator` keeps of \
-            every change. Revisions and versions of all keys are what they were.
+        meaning:
+            """
+            Write a snapshot as of a given revision, by truncating a later snapshot or by \
+            replaying delta log segments from `etcd-operator` onto an earlier one. All keys keep \
+            their revisions and versions.
             """,
         flags: [
-            Flag("revision", .unsigned, "0", "The last revision to keep; 0: all that there are."),
-            Flag("output", .text, "", "The snapshot file to make; it must not exist."),
+            Flag("revision", .unsigned, "0", "Last revision to include; 0 means the latest."),
+            Flag("output", .text, "", "Snapshot file to create; it must not exist."),
             Command.writeOut,
         ],
         examples: [
@@ -28,7 +29,7 @@ enum PastCommand {
         guard !call.flags.value("output").isEmpty else {
             throw Fatal(
                 .configuration,
-                "--output is missing",
+                "--output is required",
                 remedy: "see etcd-member snapshot at --help"
             )
         }
@@ -36,7 +37,7 @@ enum PastCommand {
             throw Fatal(
                 .configuration,
                 "--revision=\(call.flags.value("revision")) is too large",
-                remedy: "give less than 2^63"
+                remedy: "use a value below 2^63"
             )
         }
         let file = try call.open(call.operand)
@@ -66,8 +67,8 @@ enum PastCommand {
         }
         throw Fatal(
             .corruption,
-            "\(file.path) is not what its checksum says",
-            remedy: "take another snapshot file"
+            "\(file.path) does not match its checksum",
+            remedy: "use another snapshot file"
         )
     }
 
@@ -109,11 +110,16 @@ private struct DeltaFiles: Sendable {
         do {
             return try Delta(serializedBytes: bytes)
         } catch {
-            throw flaw(path, "it is no delta")
+            throw flaw(path, "not a delta log segment")
         }
     }
 
     private static func flaw(_ path: String, _ what: String) -> BackendError {
-        BackendError(kind: .corrupted, operation: "read a delta", path: path, detail: what)
+        BackendError(
+            kind: .corrupted,
+            operation: "read delta log segment",
+            path: path,
+            detail: what
+        )
     }
 }

@@ -48,7 +48,7 @@ struct Restore {
             throw Fatal(
                 .configuration,
                 "\(error)",
-                remedy: "correct --initial-cluster and its companions"
+                remedy: "check --initial-cluster, --name and --initial-advertise-peer-urls"
             )
         }
         var rewriting = Startup.Rewriting()
@@ -56,7 +56,7 @@ struct Restore {
             throw Fatal(
                 .configuration,
                 "--bump-revision=\(flags.value("bump-revision")) is too large",
-                remedy: "give less than 2^63"
+                remedy: "use a value below 2^63"
             )
         }
         rewriting.bumpRevision = amount
@@ -66,7 +66,7 @@ struct Restore {
             throw Fatal(
                 .configuration,
                 "--mark-compacted requires --bump-revision",
-                remedy: "give both, or neither"
+                remedy: "set both flags or neither"
             )
         }
         self.rewriting = rewriting
@@ -126,14 +126,17 @@ struct Restore {
             throw Fatal(
                 .failure,
                 "snapshot missing hash but --skip-hash-check=false",
-                remedy: "if this is a copy of a database and not a saved snapshot, give "
-                    + "--skip-hash-check"
+                remedy:
+                    """
+                    if this is a copied database file rather than a saved snapshot, pass \
+                    --skip-hash-check
+                    """
             )
         case .wrong(let expected, let found):
             throw Fatal(
                 .corruption,
                 "expected sha256 \(Self.hexadecimal(expected)), got \(Self.hexadecimal(found))",
-                remedy: "the file is damaged: take another snapshot file"
+                remedy: "the file is damaged; use another snapshot file"
             )
         }
     }
@@ -203,8 +206,8 @@ struct Restore {
         guard found == expected else {
             throw Fatal(
                 .corruption,
-                "what was written to \(target) is not what \(call.operand) holds",
-                remedy: "look at the disk (`dmesg`), and restore onto another one"
+                "the data restored to \(target) does not match \(call.operand)",
+                remedy: "check the disk (`dmesg`) and restore to a different disk"
             )
         }
     }
@@ -226,8 +229,8 @@ struct Restore {
             StandardStream.output.write(
                 """
                 restored \(target) in \(milliseconds) ms: \
-                \(summary.versionCount) versions of keys, \
-                \(ByteText.readable(summary.size)), revision \(revision), in \(form.program)'s form
+                \(summary.versionCount) key versions, \
+                \(ByteText.readable(summary.size)), revision \(revision), \(form.program) format
                 member \(member.id) (\(name)) of cluster \(cluster.clusterID), \
                 \(cluster.members.count) members\(ignored)
 

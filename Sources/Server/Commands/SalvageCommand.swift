@@ -13,15 +13,16 @@ enum SalvageCommand {
         name: "snapshot salvage",
         operands: "",
         operandCount: 0...0,
-        meaning: """
-            Writes a snapshot of everything that a member's data directory holds, entries that are \
-            not known to be committed included: what an election among the survivors of a lost \
-            majority would commit, if this is the newest log. Needs no other member and no \
-            network. Works on the files, so give it a copy; nothing can start from them afterwards.
+        meaning:
+            """
+            Write a snapshot from a member's data directory after quorum loss, including WAL \
+            entries not known to be committed. On the most up-to-date surviving member, these are \
+            the entries that a new leader would commit. Needs no other member and no network. Run \
+            it on a copy: it modifies the directory, and no member can start from it afterwards.
             """,
         flags: [
-            Flag("data-dir", .text, "", "A copy of the data directory of a member."),
-            Flag("output", .text, "", "The snapshot file to make; it must not exist."),
+            Flag("data-dir", .text, "", "Path to a copy of a member's data directory."),
+            Flag("output", .text, "", "Snapshot file to create; it must not exist."),
             Command.writeOut,
         ],
         examples: [
@@ -32,8 +33,7 @@ enum SalvageCommand {
         let output = try given("output", call)
         try NewFile.refuseExisting(output, on: call.disk)
         let stamp = RetiredStamp(
-            why: "a snapshot was salvaged from these files, for which all of their log was taken "
-                + "for committed",
+            why: "a snapshot was salvaged from this directory, treating its whole WAL as committed",
             when: WallClock.text(milliseconds: WallClock.milliseconds()),
             incarnation: "the snapshot \(output)"
         )
@@ -53,7 +53,7 @@ enum SalvageCommand {
         guard !call.flags.value(flag).isEmpty else {
             throw Fatal(
                 .configuration,
-                "--\(flag) is missing",
+                "--\(flag) is required",
                 remedy: "see etcd-member snapshot salvage --help"
             )
         }
@@ -99,7 +99,11 @@ enum SalvageCommand {
         do {
             hash = try salvage.keyspace.hashKV(at: 0)
         } catch {
-            throw Fatal(.failure, error.message, remedy: "this is a mistake in the program")
+            throw Fatal(
+                .failure,
+                error.message,
+                remedy: "this is a bug in etcd-member; please report it"
+            )
         }
         let raise = salvage.raise
         return OutputRow(values: [

@@ -10,7 +10,7 @@ enum SnapshotCommands {
         name: "snapshot status",
         operands: "FILE",
         operandCount: 1...1,
-        meaning: "Prints what a snapshot file holds, after a look at all of it.",
+        meaning: "Read an entire snapshot file and print its hash, revision, key count and size.",
         flags: [Command.writeOut],
         examples: [
             "etcd-member snapshot status backup.db -w table",
@@ -28,10 +28,11 @@ enum SnapshotCommands {
         name: "snapshot restore",
         operands: "FILE",
         operandCount: 1...1,
-        meaning: """
-            Makes the data directory of a member of a new cluster that begins with a snapshot's \
-            keys. Every first member is restored from the same file with the same flags, and then \
-            started as usual.
+        meaning:
+            """
+            Restore a snapshot into the data directory of a member of a new cluster. Restore every \
+            initial member from the same file with the same cluster flags, then start the members \
+            as usual.
             """,
         flags: restoreFlags,
         examples: [
@@ -48,53 +49,63 @@ enum SnapshotCommands {
     }
 
     private static let restoreFlags: [Flag] = [
-        Flag("data-dir", .text, "${name}.etcd", "The directory to make; it must not exist."),
+        Flag("data-dir", .text, "${name}.etcd", "Data directory to create; it must not exist."),
         Flag("name", .text, "default", "Name of the member."),
-        Flag("initial-cluster", .text, "default=http://localhost:2380", "Members: name=url,..."),
-        Flag("initial-cluster-token", .text, "etcd-cluster", "Tells equal bootstraps apart."),
+        Flag(
+            "initial-cluster",
+            .text,
+            "default=http://localhost:2380",
+            "Initial members: name=url,..."
+        ),
+        Flag(
+            "initial-cluster-token",
+            .text,
+            "etcd-cluster",
+            "Token that distinguishes this cluster from others with the same initial members."
+        ),
         Flag(
             "initial-advertise-peer-urls",
             .text,
             "http://localhost:2380",
-            "Where other members reach this one."
+            "Peer URLs to advertise to the rest of the cluster."
         ),
         Flag(
             "skip-hash-check",
             .boolean,
             "false",
-            "Take a file without a checksum, such as a copied member/snap/db."
+            "Skip the checksum check; required for a copied member/snap/db."
         ),
-        Flag("bump-revision", .unsigned, "0", "Raise the revision by so much."),
+        Flag("bump-revision", .unsigned, "0", "Increase the latest revision by this amount."),
         Flag(
             "mark-compacted",
             .boolean,
             "false",
-            "Count all revisions up to the raised one as compacted, which ends old watches."
+            "Mark all revisions up to the bumped one as compacted, which cancels old watches."
         ),
         Flag(
             "disable-auth",
             .boolean,
             "false",
-            "Let everybody in, as after `etcdctl auth disable`; users and roles stay."
+            "Disable authentication, like `etcdctl auth disable`. Users and roles are kept."
         ),
         Flag(
             "backend",
             .oneOf(Restore.Form.allCases.map(\.rawValue)),
             Restore.Form.lmdb.rawValue,
-            "Whose data directory to make: lmdb for etcd-member, bbolt for a real etcd."
+            "Data directory format: lmdb for etcd-member, bbolt for upstream etcd."
         ),
         Flag(
             "wal-dir",
             .text,
             "",
-            "Not supported: the log lives in the data directory.",
-            effect: .refused(unless: [], because: "the log lives in the data directory")
+            "Not supported: the WAL is always in the data directory.",
+            effect: .refused(unless: [], because: "the WAL is always in the data directory")
         ),
         Flag(
             "initial-memory-map-size",
             .unsigned,
             "10737418240",
-            "Without effect: the file is not mapped.",
+            "Ignored: the file is not memory-mapped.",
             effect: .none
         ),
         Command.writeOut,
@@ -110,9 +121,9 @@ enum SnapshotCommands {
             switch error {
             case .backend(let cause): throw .backend(cause)
             case .file(.disk(let cause)):
-                throw Fatal(.diskFailure, "\(cause)", remedy: "look at the disk")
+                throw Fatal(.diskFailure, "\(cause)", remedy: "check the disk (`dmesg`)")
             default:
-                throw Fatal(.corruption, "\(error)", remedy: "take another snapshot file")
+                throw Fatal(.corruption, "\(error)", remedy: "use another snapshot file")
             }
         }
     }

@@ -51,7 +51,7 @@ struct StoreReport {
                 return true
             }
         } catch {
-            wrong.append("bucket \(bucket.rawValue) ends after \(rows) rows: \(error)")
+            wrong.append("cannot read bucket \(bucket.rawValue) after \(rows) rows: \(error)")
         }
         wrong.forEach { problem($0) }
         var text = "\(rows) rows, \(ByteText.readable(bytes))"

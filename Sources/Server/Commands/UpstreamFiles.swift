@@ -46,7 +46,7 @@ struct UpstreamFiles {
         do {
             summary = try SnapshotFile.write(view, to: database)
         } catch {
-            throw Fatal(.failure, "\(error)", remedy: "take another snapshot file")
+            throw Fatal(.failure, "\(error)", remedy: "use another snapshot file")
         }
         let snapshot = summary.snapshot(data: Membership(members: cluster.members).v2Store)
         do throws(DiskError) {
@@ -70,7 +70,7 @@ struct UpstreamFiles {
         do {
             return try file.serializedBytes()
         } catch {
-            fatalError("a number and bytes cannot be encoded: \(error)")
+            fatalError("cannot encode the snapshot metadata file: \(error)")
         }
     }
 

@@ -47,7 +47,7 @@ package struct DataDirectory: Sendable {
         try Self.refuseUpstream(path, disk)
         do throws(DiskError) {
             guard try WAL.exists(on: disk, directory: path + "/member/wal") else {
-                throw DiskError(.notFound, "read", path + "/member/wal", reason: "there is no log")
+                throw DiskError(.notFound, "read", path + "/member/wal", reason: "no WAL found")
             }
         } catch {
             throw .disk(error)
@@ -81,14 +81,19 @@ package struct DataDirectory: Sendable {
             throw .disk(error)
         }
         guard let stamp = found else { return }
-        let when = stamp.when.isEmpty ? "" : " since \(stamp.when)"
+        let when = stamp.when.isEmpty ? "" : " at \(stamp.when)"
         let place = stamp.incarnation.isEmpty ? "elsewhere" : "in \(stamp.incarnation)"
         throw Fatal(
             .retired,
-            "the data directory \(path) is retired\(when) and kept only for safety: \(stamp.why) "
-                + "(\(path)/\(RetiredStamp.name))",
-            remedy: "its data lives on \(place); never start from here again. To look at what is "
-                + "here, use etcd-member check, or snapshot salvage on a copy"
+            """
+            data directory \(path) was retired\(when) and is kept only as a safety copy: \
+            \(stamp.why) (\(path)/\(RetiredStamp.name))
+            """,
+            remedy:
+                """
+                its data is now \(place); never start a member from this directory. To inspect it, \
+                use `etcd-member check`, or `etcd-member snapshot salvage` on a copy
+                """
         )
     }
 
@@ -102,8 +107,12 @@ package struct DataDirectory: Sendable {
         guard isUpstream else { return }
         throw Fatal(
             .foreignData,
-            "\(path)/member/snap/db is the data of a real etcd, which keeps it in bbolt",
-            remedy: "start etcd itself there, or join as a new member with an empty directory"
+            """
+            \(path)/member/snap/db is a bbolt database of upstream etcd, which etcd-member cannot \
+            run on
+            """,
+            remedy:
+                "run etcd on this directory, or join as a new member with an empty data directory"
         )
     }
 
@@ -138,9 +147,12 @@ package struct DataDirectory: Sendable {
                         .other,
                         "use",
                         path,
-                        reason: "\(file) names member \(before.memberID) of cluster "
-                            + "\(before.clusterID), the log member \(identity.memberID) of "
-                            + "cluster \(identity.clusterID)"
+                        reason:
+                            """
+                            \(file) belongs to member \(before.memberID) of cluster \
+                            \(before.clusterID), but the WAL belongs to member \
+                            \(identity.memberID) of cluster \(identity.clusterID)
+                            """
                     )
                 }
                 if before == identity { return }
@@ -151,7 +163,8 @@ package struct DataDirectory: Sendable {
                 throw Fatal(
                     .foreignData,
                     "\(error)",
-                    remedy: "bring the files of one member together"
+                    remedy:
+                        "make sure that all files in the data directory come from the same member"
                 )
             }
             throw .disk(error)
@@ -163,9 +176,11 @@ package struct DataDirectory: Sendable {
         guard try isStamped() else { return }
         throw Fatal(
             .corruption,
-            "\(path) was a member's data directory (it has an identity.json), but its log \(log) "
-                + "is gone",
-            remedy: "bring the log back, or replace this member"
+            """
+            data directory \(path) was used by a member (it has an identity.json), but its WAL \
+            \(log) is missing
+            """,
+            remedy: "put the WAL back, or replace this member"
         )
     }
 

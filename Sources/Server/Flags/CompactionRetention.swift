@@ -13,7 +13,7 @@ package enum CompactionRetention {
             let what =
                 mode.isEmpty
                 ? "undefined auto-compaction-mode" : "unknown auto-compaction-mode \"\(mode)\""
-            throw Fatal(.configuration, what, remedy: "write periodic or revision")
+            throw Fatal(.configuration, what, remedy: "use periodic or revision")
         }
         let isRevision = mode == "revision"
         let amount: Int64
@@ -36,7 +36,7 @@ package enum CompactionRetention {
         Fatal(
             .configuration,
             "error parsing CompactionRetention: invalid duration \"\(retention)\"",
-            remedy: "write hours or revisions, or a duration such as 30m"
+            remedy: "use a number of hours or revisions, or a duration such as 30m"
         )
     }
 }

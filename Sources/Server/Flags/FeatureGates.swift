@@ -80,21 +80,21 @@ struct FeatureGates {
             }
             let name = parts.first ?? ""
             guard parts.count == 2 else {
-                throw Self.wrong("missing bool value for \(name)", "write \(name)=true")
+                throw Self.wrong("missing bool value for \(name)", "use \(name)=true")
             }
             guard let value = FlagValue.boolean(parts[1]) else {
-                throw Self.wrong("invalid value of \(name): \(parts[1])", "write true or false")
+                throw Self.wrong("invalid value of \(name): \(parts[1])", "use true or false")
             }
             let gate = Self.known.first { $0.name == name }
             guard gate != nil || name == "AllAlpha" || name == "AllBeta" else {
                 throw Self.wrong(
                     "unrecognized feature gate: \(name)",
-                    "those there are: " + Self.known.map(\.name).joined(separator: ", ")
+                    "known feature gates: " + Self.known.map(\.name).joined(separator: ", ")
                 )
             }
             values[name] = value
             if gate?.hasEffect == false {
-                warnings.append("feature gate \(name) has no effect here")
+                warnings.append("feature gate \(name) has no effect in etcd-member")
             }
         }
     }

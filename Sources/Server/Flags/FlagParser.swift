@@ -58,7 +58,7 @@ package struct FlagParser {
                 throw Fatal(
                     .configuration,
                     "'\(argument)' is not a valid flag",
-                    remedy: "write --name=value or --name value"
+                    remedy: "use --name=value or --name value"
                 )
             }
             let body = argument.dropFirst(argument.hasPrefix("--") ? 2 : 1)
@@ -77,7 +77,7 @@ package struct FlagParser {
                 throw Fatal(
                     .configuration,
                     "flag needs an argument: -\(name)",
-                    remedy: "give it a value"
+                    remedy: "specify a value"
                 )
             }
         }
@@ -97,7 +97,7 @@ package struct FlagParser {
                     .configuration,
                     "conflicting environment variable \(name) is shadowed by command-line flag "
                         + "--\(flag.name)",
-                    remedy: "either unset the variable or leave out the flag"
+                    remedy: "either unset the variable or remove the flag"
                 )
             }
             values[flag.name] = value
@@ -116,14 +116,14 @@ package struct FlagParser {
             }
             switch flag.effect {
             case .supported: break
-            case .none: warnings.append("flag --\(name) has no effect here")
+            case .none: warnings.append("flag --\(name) has no effect in etcd-member")
             case .refused(let harmless, let because):
                 if value != flag.fallback && !harmless.contains(value)
                     && !isSameBoolean(value, flag)
                 {
                     throw Fatal(
                         .configuration,
-                        "flag --\(name)=\(value) asks for what this program cannot do",
+                        "flag --\(name)=\(value) is not supported by etcd-member",
                         remedy: because
                     )
                 }
@@ -141,7 +141,7 @@ package struct FlagParser {
         return Fatal(
             .configuration,
             "flag provided but not defined: -\(name)",
-            remedy: hint ?? "see --help for the flags there are"
+            remedy: hint ?? "see --help for the available flags"
         )
     }
 }

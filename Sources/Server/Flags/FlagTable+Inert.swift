@@ -66,6 +66,6 @@ extension FlagTable {
     ]
 
     private static func inert(_ row: (String, Flag.Kind, String)) -> Flag {
-        Flag(row.0, row.1, row.2, "No effect here.", effect: .none)
+        Flag(row.0, row.1, row.2, "Ignored by etcd-member.", effect: .none)
     }
 }

@@ -3,32 +3,32 @@ extension FlagTable {
     static let missing: [Flag] =
         tls + discovery
         + [
-            refused("config-file", .text, "", "a configuration file is not read; use flags"),
-            refused("wal-dir", .text, "", "the log lives in the data directory"),
-            refused("unsafe-no-fsync", .boolean, "false", "this member always syncs"),
+            refused("config-file", .text, "", "configuration files are not read; use flags"),
+            refused("wal-dir", .text, "", "the WAL is always in the data directory"),
+            refused("unsafe-no-fsync", .boolean, "false", "etcd-member always calls fsync"),
             refused("listen-client-http-urls", .text, "", "one client port serves gRPC and HTTP"),
             refused("listen-metrics-urls", .text, "", "metrics are not served yet"),
-            refused("auth-token", .text, "simple", "authentication is not built yet"),
-            refused("enable-v2", .boolean, "false", "the v2 API does not exist here"),
+            refused("auth-token", .text, "simple", "authentication is not implemented yet"),
+            refused("enable-v2", .boolean, "false", "the v2 API is not implemented"),
             refused("enable-pprof", .boolean, "false", "there is no Go runtime to profile"),
-            refused("proxy", .text, "off", "the v2 proxy does not exist here"),
-            refused("gateway", .text, "", "the gateway does not exist here"),
+            refused("proxy", .text, "off", "the v2 proxy is not implemented"),
+            refused("gateway", .text, "", "the gateway is not implemented"),
             refused("host-whitelist", .text, "*", "host names are not checked"),
-            refused("socket-reuse-port", .boolean, "false", "ports are not shared"),
-            refused("enable-log-rotation", .boolean, "false", "the log goes to standard error"),
+            refused("socket-reuse-port", .boolean, "false", "SO_REUSEPORT is never set"),
+            refused("enable-log-rotation", .boolean, "false", "logs always go to standard error"),
             Flag(
                 "log-outputs",
                 .text,
                 "default",
-                "Where the log goes.",
-                effect: .refused(unless: ["stderr"], because: "the log goes to standard error")
+                "Log destination.",
+                effect: .refused(unless: ["stderr"], because: "logs always go to standard error")
             ),
-            refused("enable-distributed-tracing", .boolean, "false", "spans are not exported"),
+            refused("enable-distributed-tracing", .boolean, "false", "tracing is not implemented"),
             refused(
                 "experimental-enable-distributed-tracing",
                 .boolean,
                 "false",
-                "spans are not exported"
+                "tracing is not implemented"
             ),
         ]
 
@@ -39,9 +39,9 @@ extension FlagTable {
             "peer-client-cert-file", "peer-client-key-file", "peer-trusted-ca-file",
             "peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-crl-file", "ca-file",
             "peer-ca-file", "cipher-suites", "client-cert-allowed-cn",
-        ].map { refused($0, .text, "", "TLS is not built yet") }
+        ].map { refused($0, .text, "", "TLS is not implemented yet") }
         + ["client-cert-auth", "peer-client-cert-auth", "auto-tls", "peer-auto-tls"].map {
-            refused($0, .boolean, "false", "TLS is not built yet")
+            refused($0, .boolean, "false", "TLS is not implemented yet")
         }
 
     private static let discovery: [Flag] = [

@@ -10,64 +10,94 @@ package enum FlagTable {
 
     private static let member: [Flag] = [
         Flag("name", .text, "default", "Human-readable name of this member."),
-        Flag("data-dir", .text, "${name}.etcd", "Where the member keeps its data."),
-        Flag("listen-client-urls", .urls, "http://localhost:2379", "Where to serve clients."),
+        Flag("data-dir", .text, "${name}.etcd", "Path to the data directory."),
+        Flag(
+            "listen-client-urls",
+            .urls,
+            "http://localhost:2379",
+            "URLs to listen on for client traffic."
+        ),
         Flag(
             "advertise-client-urls",
             .urls,
             "http://localhost:2379",
-            "Where clients reach this member."
+            "Client URLs to advertise to the cluster and its clients."
         ),
-        Flag("listen-peer-urls", .urls, "http://localhost:2380", "Where to serve other members."),
-        Flag("heartbeat-interval", .unsigned, "100", "Milliseconds between heartbeats."),
-        Flag("election-timeout", .unsigned, "1000", "Milliseconds without a leader."),
-        Flag("snapshot-count", .unsigned, "10000", "Entries between log compactions."),
+        Flag(
+            "listen-peer-urls",
+            .urls,
+            "http://localhost:2380",
+            "URLs to listen on for peer traffic."
+        ),
+        Flag("heartbeat-interval", .unsigned, "100", "Heartbeat interval, in milliseconds."),
+        Flag("election-timeout", .unsigned, "1000", "Election timeout, in milliseconds."),
+        Flag(
+            "snapshot-count",
+            .unsigned,
+            "10000",
+            "Number of applied entries between Raft log compactions."
+        ),
         Flag("quota-backend-bytes", .signed, "0", "Backend size limit; 0 means 2 GiB."),
-        Flag("pre-vote", .boolean, "true", "Ask before disturbing a leader."),
+        Flag(
+            "pre-vote",
+            .boolean,
+            "true",
+            "Use Raft pre-vote, so that a rejoining member does not disrupt the leader."
+        ),
         Flag(
             "initial-election-tick-advance",
             .boolean,
             "true",
-            "Elect sooner after a start, once two others are connected."
+            "Fast-forward election ticks at startup, once two peers are connected."
         ),
-        Flag("compatibility", .oneOf(["3.4", "3.5", "3.6"]), "3.5", "Caps the announced version."),
+        Flag(
+            "compatibility",
+            .oneOf(["3.4", "3.5", "3.6"]),
+            "3.5",
+            "Highest etcd version to advertise: 3.4, 3.5 or 3.6."
+        ),
         Flag("version", .boolean, "false", "Print the version and exit."),
-        Flag("help", .boolean, "false", "Print this text and exit.", shorthand: "h"),
+        Flag("help", .boolean, "false", "Print this help and exit.", shorthand: "h"),
     ]
 
     private static let limits: [Flag] = [
-        Flag("max-txn-ops", .unsigned, "128", "Operations allowed in one transaction."),
-        Flag("max-request-bytes", .unsigned, "1572864", "Largest client request."),
+        Flag("max-txn-ops", .unsigned, "128", "Maximum number of operations in a transaction."),
+        Flag("max-request-bytes", .unsigned, "1572864", "Maximum client request size, in bytes."),
         Flag(
             "max-concurrent-streams",
             .unsigned,
             "4294967295",
-            "Streams of one client connection."
+            "Maximum number of concurrent streams per client connection."
         ),
-        Flag("grpc-keepalive-min-time", .duration, "5s", "Shortest interval of client pings."),
+        Flag(
+            "grpc-keepalive-min-time",
+            .duration,
+            "5s",
+            "Minimum interval between a client's pings."
+        ),
         Flag(
             "grpc-keepalive-interval",
             .duration,
             "2h",
-            "Interval of pings to clients; 0 is none."
+            "Interval between server-to-client pings; 0 disables them."
         ),
         Flag(
             "grpc-keepalive-timeout",
             .duration,
             "20s",
-            "Wait before closing a silent connection."
+            "Time to wait for a ping response before closing the connection."
         ),
         Flag(
             "watch-progress-notify-interval",
             .duration,
             "10m0s",
-            "Interval of progress reports to watches that ask for them."
+            "Interval between progress notifications to watches that request them."
         ),
         Flag(
             "experimental-watch-progress-notify-interval",
             .duration,
             "10m0s",
-            "3.5's name of --watch-progress-notify-interval."
+            "etcd 3.5 name for --watch-progress-notify-interval."
         ),
     ]
 
@@ -76,55 +106,68 @@ package enum FlagTable {
             "initial-advertise-peer-urls",
             .urls,
             "http://localhost:2380",
-            "Where other members reach this one."
+            "Peer URLs to advertise to the rest of the cluster."
         ),
         Flag(
             "initial-cluster",
             .text,
             "${name}=${initial-advertise-peer-urls}",
-            "Members at bootstrap: name=url,..."
+            "Initial members for bootstrapping: name=url,..."
         ),
         Flag(
             "initial-cluster-state",
             .oneOf(["new", "existing"]),
             "new",
-            "Start a cluster or join one."
+            "Bootstrap a cluster (new) or join one (existing)."
         ),
-        Flag("initial-cluster-token", .text, "etcd-cluster", "Tells equal bootstraps apart."),
+        Flag(
+            "initial-cluster-token",
+            .text,
+            "etcd-cluster",
+            "Token that distinguishes this cluster from others with the same initial members."
+        ),
         Flag(
             "force-new-cluster",
             .boolean,
             "false",
-            "Drop all other members and commit all of the log. Only when a majority is lost for "
-                + "good, on the newest log left, and for one start."
+            """
+            Force a new one-member cluster: remove all other members and commit the entire WAL. \
+            Use only after permanent quorum loss, on the most up-to-date surviving member, and for \
+            one start only.
+            """
         ),
         Flag(
             "wait-cluster-ready-timeout",
             .duration,
             "5s",
-            "How long to wait for the cluster before saying that clients are served."
+            "Maximum time to wait for the cluster to be ready before reporting readiness anyway."
         ),
         Flag(
             "experimental-wait-cluster-ready-timeout",
             .duration,
             "5s",
-            "3.5's name of --wait-cluster-ready-timeout."
+            "etcd 3.5 name for --wait-cluster-ready-timeout."
         ),
-        Flag("strict-reconfig-check", .boolean, "true", "Refuse changes that would lose quorum."),
-        Flag("max-learners", .unsigned, "1", "Learners allowed at a time."),
+        Flag(
+            "strict-reconfig-check",
+            .boolean,
+            "true",
+            "Reject membership changes that would cause quorum loss."
+        ),
+        Flag("max-learners", .unsigned, "1", "Maximum number of learners in the cluster."),
         Flag(
             "snapshot-catchup-entries",
             .unsigned,
             "5000",
-            "Entries kept for slow members when the log is cut off."
+            "Number of entries kept for slow followers after a Raft log compaction."
         ),
         Flag(
             "experimental-snapshot-catchup-entries",
             .unsigned,
             "5000",
-            "3.5's name of --snapshot-catchup-entries."
+            "etcd 3.5 name for --snapshot-catchup-entries."
         ),
-        Flag("experimental-max-learners", .unsigned, "1", "3.5's name of --max-learners."),
+        Flag("experimental-max-learners", .unsigned, "1", "etcd 3.5 name for --max-learners."),
     ]
 
     private static let history: [Flag] = [
@@ -132,77 +175,80 @@ package enum FlagTable {
             "auto-compaction-mode",
             .text,
             "periodic",
-            "What --auto-compaction-retention counts: periodic (time) or revision."
+            "How to interpret --auto-compaction-retention: periodic (time) or revision."
         ),
         Flag(
             "auto-compaction-retention",
             .text,
             "0",
-            "History that automatic compaction keeps: hours, a duration, or revisions; 0 is all."
+            """
+            History that auto compaction retains: hours, a duration or a number of revisions; 0 \
+            disables auto compaction.
+            """
         ),
         Flag(
             "compaction-batch-limit",
             .signed,
             "1000",
-            "Keys and rows that one step of a compaction looks at."
+            "Maximum number of keys and revisions processed in one compaction batch."
         ),
         Flag(
             "experimental-compaction-batch-limit",
             .signed,
             "1000",
-            "3.5's name of --compaction-batch-limit."
+            "etcd 3.5 name for --compaction-batch-limit."
         ),
         Flag(
             "experimental-initial-corrupt-check",
             .boolean,
             "false",
-            "Compare the data with the other members' before serving."
+            "Check for data corruption against the peers before serving clients."
         ),
         Flag(
             "corrupt-check-time",
             .duration,
             "0s",
-            "Time between comparisons of the members' data; 0 is never."
+            "Interval between cluster corruption checks; 0 disables them."
         ),
         Flag(
             "experimental-corrupt-check-time",
             .duration,
             "0s",
-            "3.5's name of --corrupt-check-time."
+            "etcd 3.5 name for --corrupt-check-time."
         ),
         Flag(
             "experimental-compact-hash-check-enabled",
             .boolean,
             "false",
-            "Compare what members had at each compaction."
+            "Periodically compare the members' compaction hashes."
         ),
         Flag(
             "compact-hash-check-time",
             .duration,
             "1m0s",
-            "Time between comparisons of what members had at compactions."
+            "Interval between compaction hash checks."
         ),
         Flag(
             "experimental-compact-hash-check-time",
             .duration,
             "1m0s",
-            "3.5's name of --compact-hash-check-time."
+            "etcd 3.5 name for --compact-hash-check-time."
         ),
     ]
 
     private static let features: [Flag] = [
-        Flag("feature-gates", .text, "", "Features to turn on or off: Name=true,..."),
+        Flag("feature-gates", .text, "", "Feature gates to enable or disable: Name=true,..."),
         Flag(
             "experimental-enable-lease-checkpoint",
             .boolean,
             "false",
-            "3.5's name of --feature-gates=LeaseCheckpoint=true."
+            "etcd 3.5 name for --feature-gates=LeaseCheckpoint=true."
         ),
         Flag(
             "experimental-enable-lease-checkpoint-persist",
             .boolean,
             "false",
-            "3.5's name of --feature-gates=LeaseCheckpointPersist=true."
+            "etcd 3.5 name for --feature-gates=LeaseCheckpointPersist=true."
         ),
     ]
 
@@ -211,9 +257,9 @@ package enum FlagTable {
             "log-level",
             .oneOf(["debug", "info", "warn", "error", "panic", "fatal"]),
             "info",
-            "Least severe log line written."
+            "Log level: debug, info, warn, error, panic or fatal."
         ),
-        Flag("log-format", .oneOf(["json", "console"]), "json", "Form of the log lines."),
+        Flag("log-format", .oneOf(["json", "console"]), "json", "Log format: json or console."),
     ]
 
     /// The first flag whose name is close to a mistyped one, or nil when none is close.

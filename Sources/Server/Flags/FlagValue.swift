@@ -36,8 +36,8 @@ enum FlagValue {
         switch kind {
         case .text: nil
         case .boolean: boolean(text) == nil ? "true or false" : nil
-        case .unsigned: UInt64(text) == nil ? "a number of 0 or more" : nil
-        case .signed: Int64(text) == nil ? "a whole number" : nil
+        case .unsigned: UInt64(text) == nil ? "a non-negative integer" : nil
+        case .signed: Int64(text) == nil ? "an integer" : nil
         case .duration: nanoseconds(text) == nil ? "a duration such as 100ms or 1h30m" : nil
         case .urls: nil  // read with its own errors, etcd's
         case .oneOf(let words):

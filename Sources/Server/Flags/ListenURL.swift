@@ -9,7 +9,7 @@ package struct ListenURL: Hashable, Sendable, CustomStringConvertible {
     /// Reads one URL; the error is etcd's words about it.
     package init(_ text: String, flag: String) throws(Fatal) {
         func wrong(_ why: String) -> Fatal {
-            Fatal(.configuration, "--\(flag): \(why)", remedy: "write http://host:port")
+            Fatal(.configuration, "--\(flag): \(why)", remedy: "use the form http://host:port")
         }
         let parts = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, ["http", "https", "unix", "unixs"].contains(parts[0]) else {
@@ -46,7 +46,7 @@ package struct ListenURL: Hashable, Sendable, CustomStringConvertible {
             throw Fatal(
                 .configuration,
                 "--\(flag): no valid URLs given",
-                remedy: "write http://host:port"
+                remedy: "use the form http://host:port"
             )
         }
         return urls

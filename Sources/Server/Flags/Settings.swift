@@ -123,7 +123,7 @@ extension Settings {
             watchProgressNanoseconds = Self.usualWatchProgress
         } else if watchProgressNanoseconds < Self.leastWatchProgress {
             watchProgressNanoseconds = Self.leastWatchProgress
-            warnings.append("--watch-progress-notify-interval is raised to 100ms, the least")
+            warnings.append("--watch-progress-notify-interval raised to the minimum of 100ms")
         }
         try check(flags)
     }
@@ -140,7 +140,7 @@ extension Settings {
         if flags.isGiven("listen-client-urls") && !flags.isGiven("advertise-client-urls") {
             throw Self.wrong(
                 "--advertise-client-urls is required when --listen-client-urls is set explicitly",
-                "say where clients reach this member"
+                "set it to the URLs at which clients reach this member"
             )
         }
         if heartbeatMilliseconds == 0 {
@@ -153,14 +153,14 @@ extension Settings {
             throw Self.wrong(
                 "--election-timeout[\(electionMilliseconds)ms] should be at least as 5 times as "
                     + "--heartbeat-interval[\(heartbeatMilliseconds)ms]",
-                "raise the one or lower the other"
+                "raise --election-timeout or lower --heartbeat-interval"
             )
         }
         if electionMilliseconds > 50_000 {
             throw Self.wrong(
                 "--election-timeout[\(electionMilliseconds)ms] is too long, and should be set "
                     + "less than 50000ms",
-                "lower it"
+                "lower --election-timeout"
             )
         }
         if compactHashCheckNanoseconds == 0 {
@@ -173,26 +173,32 @@ extension Settings {
             throw Self.wrong(
                 "enabling feature gate LeaseCheckpointPersist requires enabling feature gate "
                     + "LeaseCheckpoint",
-                "turn on both or none"
+                "enable both or neither"
             )
         }
         if snapshotCount == 0 {
             throw Self.wrong("--snapshot-count must be >0", "the default is 10000")
         }
         if name.isEmpty {
-            throw Self.wrong("--name must not be empty", "name the member")
+            throw Self.wrong("--name must not be empty", "specify a member name")
         }
     }
 
     private func checkBindable(_ urls: [ListenURL]) throws(Fatal) {
         for url in urls where url.host != "localhost" && !IPAddress.isValid(url.host) {
-            throw Self.wrong("expected IP in URL for binding (\(url))", "name no host there")
+            throw Self.wrong(
+                "expected IP in URL for binding (\(url))",
+                "use an IP address or localhost"
+            )
         }
     }
 
     private func checkReachable(_ urls: [ListenURL]) throws(Fatal) {
         for url in urls where url.host.isEmpty {
-            throw Self.wrong("unexpected empty host (\(url))", "say which host others reach")
+            throw Self.wrong(
+                "unexpected empty host (\(url))",
+                "specify a host that clients and peers can reach"
+            )
         }
     }
 
@@ -233,8 +239,8 @@ extension FlagParser {
         if isGiven(new), isGiven(old), value(new) != value(old) {
             throw Fatal(
                 .configuration,
-                "--\(new)=\(value(new)) and --\(old)=\(value(old)) contradict each other",
-                remedy: "leave one of them out"
+                "--\(new)=\(value(new)) conflicts with --\(old)=\(value(old))",
+                remedy: "set only one of them"
             )
         }
         return isGiven(old) ? old : new

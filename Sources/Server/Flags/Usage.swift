@@ -3,22 +3,24 @@ package enum Usage {
     package static var help: String {
         var lines = [
             "Usage: etcd-member [flags]",
-            "       etcd-member COMMAND [operands] [flags]",
+            "       etcd-member COMMAND [arguments] [flags]",
             "",
-            "A member of an etcd-compatible cluster. Flags and ETCD_* variables are etcd's.",
+            """
+            Run a member of an etcd-compatible cluster. Accepts etcd's flags and ETCD_* variables.
+            """,
             "",
-            "Commands, each with --help:",
+            "Offline commands (see etcd-member COMMAND --help):",
             "",
         ]
         lines += Command.all.map { "  \($0.name) \($0.operands)\n    \($0.meaning)" }
-        lines += ["", "Flags of a member:", ""]
+        lines += ["", "Member flags:", ""]
         for flag in FlagTable.all {
             if case .supported = flag.effect {
                 lines.append("  --\(flag.name) '\(flag.fallback)'")
                 lines.append("    \(flag.meaning)")
             }
         }
-        lines += ["", "Taken for the sake of existing manifests, without effect:", ""]
+        lines += ["", "Flags accepted for compatibility with etcd, but ignored:", ""]
         for flag in FlagTable.all {
             if case .none = flag.effect { lines.append("  --\(flag.name)") }
         }

@@ -40,7 +40,7 @@ extension MemberLoop {
         do throws(EtcdError) {
             job = try hash.walk.step(hash.keyspace, keys: Self.keysPerSlice)
         } catch {
-            fatalError("the revision of a compaction that is ordered cannot be read: \(error)")
+            fatalError("cannot read the revision of a scheduled compaction: \(error)")
         }
         guard let job else { return perform { self.goOn(hash) } }
         readView({ view throws(BackendError) in try job.run(on: view) }) { result in
@@ -48,7 +48,7 @@ extension MemberLoop {
             guard case .success(let hash) = result else { return }
             self.compactionHashes.add(hash)
             self.logger.info(
-                "made the checksum of a compaction",
+                "computed compaction hash",
                 metadata: [
                     "revision": "\(hash.hashedRevision)", "hash": "\(hash.hash)",
                     "compacted before": "\(hash.compactRevision)",

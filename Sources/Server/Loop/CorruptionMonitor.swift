@@ -39,7 +39,7 @@ final class CorruptionMonitor {
                 self.isChecking = false
                 if let error {
                     self.loop.logger.warning(
-                        "the members' data were not compared",
+                        "failed to run periodic corruption check",
                         metadata: ["why": "\(error)"]
                     )
                 }
@@ -81,13 +81,13 @@ final class CorruptionMonitor {
         )
         guard let suspect else {
             return loop.logger.info(
-                "compared the members' data",
+                "finished peer corruption check",
                 metadata: ["peers": "\(peers.count)", "revision": "\(first.hashedRevision)"]
             )
         }
         let sums = peers.map { "\($0.id): \($0.answer.hash)" }.joined(separator: "; ")
         loop.logger.error(
-            "a member's data differ from the leader's; an alarm is raised",
+            "found hash mismatch with the leader; raising CORRUPT alarm",
             metadata: ["member": "\(suspect)", "leader": "\(first)", "peers": "\(sums)"]
         )
         member.raise(.corrupt, of: suspect)
@@ -127,7 +127,7 @@ final class CorruptionMonitor {
             )
             for suspect in verdict.suspects {
                 self.loop.logger.error(
-                    "a member had other data at a compaction; an alarm is raised",
+                    "found compaction hash mismatch; raising CORRUPT alarm",
                     metadata: ["member": "\(suspect)", "revision": "\(hash.hashedRevision)"]
                 )
                 member.raise(.corrupt, of: suspect)
@@ -217,7 +217,7 @@ final class CorruptionMonitor {
             case .failure(let error): reason = "\(error)"
             }
             self.loop.logger.warning(
-                "a member gave no checksum",
+                "failed to fetch hash from peer",
                 metadata: ["member": "\(member.id)", "revision": "\(revision)", "why": "\(reason)"]
             )
             done(nil)

@@ -85,7 +85,7 @@ extension MemberLoop {
             guard !self.isIdle, member === self.member else { return }
             self.defragmentation.isCopying = true
             self.logger.info(
-                "defragments the backend",
+                "defragmenting backend",
                 metadata: ["bytes": "\(self.backend.backend.sizeOnDisk)"]
             )
             let loop = NIOLoopBound((self, member), eventLoop: self.eventLoop)
@@ -110,9 +110,9 @@ extension MemberLoop {
                 return fail(.backend(error))
             }
             let bytes = backend.backend.sizeOnDisk
-            logger.info("defragmented the backend", metadata: ["bytes": "\(bytes)"])
+            logger.info("finished defragmenting backend", metadata: ["bytes": "\(bytes)"])
         case .failure(let error):
-            logger.error("the backend was not defragmented", metadata: ["why": "\(error)"])
+            logger.error("failed to defragment backend", metadata: ["why": "\(error)"])
             answer = .failure(.defragmentation(error))
         }
         defragmentation.isCopying = false

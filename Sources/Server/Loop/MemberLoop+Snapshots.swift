@@ -37,7 +37,7 @@ extension MemberLoop {
                     sender.snapshotSent(to: peer, failed: false)
                 case .failure(let error):
                     self.logger.warning(
-                        "a snapshot did not arrive",
+                        "failed to send database snapshot",
                         metadata: ["to": "\(peer)", "why": "\(error)"]
                     )
                     link.addresses.failed(place)
@@ -73,7 +73,7 @@ extension MemberLoop {
     /// the process would. Connections stay; requests under way are told that it is not known what
     /// became of them.
     func reopen() {
-        logger.info("opens its files anew, for a snapshot was installed")
+        logger.info("reopening WAL and backend after installing a snapshot")
         let old = replica
         old.member.abandon()
         backendTimer?.cancel()

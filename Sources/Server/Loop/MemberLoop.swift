@@ -213,8 +213,10 @@ final class MemberLoop {
         fail(
             Fatal(
                 .removed,
-                "member \(transport.identity.memberID) was permanently removed from the cluster "
-                    + "(says member \(peer))",
+                """
+                member \(transport.identity.memberID) was permanently removed from the cluster \
+                (reported by member \(peer))
+                """,
                 remedy: "start a new member with an empty data directory"
             )
         )
@@ -240,7 +242,7 @@ final class MemberLoop {
         }
         if delay > heartbeat, !hasPostponedTick {
             logger.warning(
-                "the event loop stalled; missed ticks are left out",
+                "event loop stalled; skipping missed ticks",
                 metadata: ["milliseconds": "\(delay.nanoseconds / 1_000_000)"]
             )
             hasPostponedTick = true
@@ -358,7 +360,7 @@ final class MemberLoop {
             loop.eventLoop.execute {
                 // The log is none the worse for it: the next release tries again.
                 loop.value.logger.warning(
-                    "old segments of the log could not be removed",
+                    "failed to purge old WAL segments",
                     metadata: ["why": "\(error)"]
                 )
             }
@@ -422,11 +424,11 @@ final class MemberLoop {
     /// so that nobody has to wait for an election; calls back when that is done or has no sense.
     func handOver(_ done: @escaping () -> Void) {
         guard !isStopped, member.isLeader, let heir = member.heir else { return done() }
-        logger.info("hands leadership over", metadata: ["to": "\(heir)"])
+        logger.info("leadership transfer starting", metadata: ["to": "\(heir)"])
         member.transferLeadership(to: heir)
         wake()
         awaitLeader(heir) { isLeader in
-            if !isLeader { self.logger.warning("leadership was not taken over in time") }
+            if !isLeader { self.logger.warning("leadership transfer timed out") }
             done()
         }
     }

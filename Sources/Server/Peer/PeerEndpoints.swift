@@ -158,7 +158,7 @@ final class PeerEndpoints {
                 return HTTPAnswer(.forbidden, headers, body: Array(json.utf8))
             }
             guard MessageFilter.accepts(message, local: identity.memberID) else {
-                return .error(.badRequest, "message makes no sense here", headers)
+                return .error(.badRequest, "invalid raft message for this member", headers)
             }
             loop.receive(message)
             return HTTPAnswer(.noContent, headers)

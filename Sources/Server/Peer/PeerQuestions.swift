@@ -77,7 +77,7 @@ final class PeerQuestions {
                 reply(.json(text, self.clusterHeader))
             case .failure(let error):
                 self.loop.logger.warning(
-                    "a checksum for a peer was not made",
+                    "failed to compute hash for peer",
                     metadata: ["revision": "\(revision)", "why": "\(error)"]
                 )
                 reply(.error(.badRequest, error.messageWithoutPrefix))

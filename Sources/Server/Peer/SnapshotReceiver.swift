@@ -68,7 +68,7 @@ final class SnapshotReceiver {
             return
         }
         guard length <= UInt64(Self.maxMessageBytes) else {
-            return fail(.badRequest, "the message of the snapshot is too large")
+            return fail(.badRequest, "snapshot message is too large")
         }
         guard gathered.readableBytes >= 8 + Int(length) else { return }
         gathered.moveReaderIndex(forwardBy: 8)
@@ -117,7 +117,7 @@ final class SnapshotReceiver {
         }
         guard failure == nil else { return answer() }
         guard let message, let expected = message.snapshot else {
-            fail(.badRequest, "the body ends before the snapshot")
+            fail(.badRequest, "request body ends before the snapshot data")
             return answer()
         }
         let (file, store) = (file, loop.replica.store)
@@ -140,7 +140,7 @@ final class SnapshotReceiver {
                 self.isWriting = false
                 if case .failure(let error) = result {
                     self.loop.logger.error(
-                        "a snapshot could not be received",
+                        "failed to receive database snapshot",
                         metadata: ["why": "\(error)"]
                     )
                     self.fail(.internalServerError, "failed to save the snapshot: \(error)")

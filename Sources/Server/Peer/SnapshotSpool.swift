@@ -25,7 +25,7 @@ final class SnapshotSpool: Sendable {
     func create() throws(DiskError) -> any DiskFile {
         let size = try disk.status(store)?.size ?? 0
         guard try disk.freeSpace(directory) >= size + SnapshotSpool.reserve else {
-            let reason = "there is no room for a copy of \(size >> 20) MiB"
+            let reason = "not enough free space for a \(size >> 20) MiB copy of the database"
             throw DiskError(.noSpace, "write a snapshot to", directory, reason: reason)
         }
         let number = count.add(1, ordering: .relaxed).newValue

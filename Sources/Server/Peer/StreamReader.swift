@@ -114,13 +114,13 @@ final class StreamReader {
         failures = 0
         lastReason = ""
         lastRead = .now()
-        context.log("established a stream from a peer", peer: peer, ["stream": "\(kind)"])
+        context.log("established stream with remote peer", peer: peer, ["stream": "\(kind)"])
     }
 
     func received(_ message: Message) {
         guard !message.isLinkHeartbeat else { return }
         guard MessageFilter.accepts(message, local: context.identity.memberID) else {
-            context.log("dropped a message that makes no sense", peer: peer)
+            context.log("dropped invalid Raft message from remote peer", peer: peer)
             return
         }
         context.receive(message)
@@ -148,7 +148,7 @@ final class StreamReader {
         if reason != lastReason {
             lastReason = reason
             context.log(
-                "no stream from a peer; dialling again",
+                "no stream with remote peer; reconnecting",
                 peer: peer,
                 ["stream": "\(kind)", "reason": "\(reason)"]
             )

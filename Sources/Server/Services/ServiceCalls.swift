@@ -71,7 +71,7 @@ final class ServiceCalls {
             switch result {
             case .success(let applied):
                 guard let response = answer(applied) else {
-                    fatalError("a command was answered with the response of another kind")
+                    fatalError("response type does not match the request type")
                 }
                 reply(.success(response))
             case .failure(let error): reply(.failure(error))

@@ -105,7 +105,7 @@ final class SnapshotSending {
                 if self.isOver { self.discard() } else { self.sendMore() }
             case .failure(let error):
                 self.loop.logger.error(
-                    "a snapshot for a client could not be written",
+                    "failed to write snapshot for client",
                     metadata: ["why": "\(error)"]
                 )
                 if self.isOver { self.discard() } else { self.fail(.snapshot(error)) }

@@ -70,14 +70,19 @@ struct FirstStart {
             throw Fatal(
                 .bootstrapRefused,
                 "\(mismatch)",
-                remedy: "list in --initial-cluster whom member list lists, after member add"
+                remedy:
+                    """
+                    run `etcdctl member add` first, and make --initial-cluster match `etcdctl \
+                    member list`
+                    """
             )
         }
         throw Fatal(
             .bootstrapRefused,
             "cannot fetch cluster info from peer urls: "
                 + "could not retrieve cluster information from the given URLs",
-            remedy: "start this member while its cluster runs, after member add"
+            remedy:
+                "run `etcdctl member add` first, and start this member while the cluster is running"
         )
     }
 
@@ -95,16 +100,16 @@ struct FirstStart {
                 server < AnnouncedVersion.minimumCluster
             {
                 throw Self.incompatible(
-                    "\(url) is of version \(server)",
-                    "upgrade it to 3.5 before"
+                    "\(url) runs version \(server)",
+                    "upgrade that member to 3.5 first"
                 )
             }
             if let agreed = VersionDocument.clusterVersion(in: answer.body),
                 agreed > own.client.withoutPatch
             {
                 throw Self.incompatible(
-                    "it is of version \(agreed), this member of \(own.client)",
-                    "raise --compatibility, or let etcdctl downgrade the cluster before"
+                    "cluster version is \(agreed), this member's version is \(own.client)",
+                    "raise --compatibility, or first downgrade the cluster with `etcdctl downgrade`"
                 )
             }
         }
@@ -137,7 +142,7 @@ struct FirstStart {
             throw Fatal(
                 .bootstrapRefused,
                 "member \(local.id) has already been bootstrapped",
-                remedy: "bring its data directory back, or remove the member and add a new one"
+                remedy: "put its data directory back, or remove the member and add a new one"
             )
         }
     }
@@ -165,6 +170,10 @@ struct FirstStart {
     }
 
     private static func wrong(_ error: ClusterConfigurationError) -> Fatal {
-        Fatal(.configuration, "\(error)", remedy: "correct --initial-cluster and its companions")
+        Fatal(
+            .configuration,
+            "\(error)",
+            remedy: "check --initial-cluster, --name and --initial-advertise-peer-urls"
+        )
     }
 }

@@ -44,14 +44,17 @@ package enum Launcher {
         let starting = Task { [settings] in await start(settings, logger) }
         // Awaited here, because a line that is not written does not ask for what is in it.
         let first = Signals.next()
-        logger.info("received a signal", metadata: ["signal": "\(first)"])
+        logger.info("received signal; shutting down", metadata: ["signal": "\(first)"])
         Task {
             await starting.value.stop()
             exit(ExitCode.stopped.rawValue)
         }
         // Whoever asks a second time does not want to wait.
         let second = Signals.next()
-        logger.warning("stopping at once", metadata: ["signal": "\(second)"])
+        logger.warning(
+            "received second signal; exiting immediately",
+            metadata: ["signal": "\(second)"]
+        )
         exit(ExitCode.stopped.rawValue)
     }
 

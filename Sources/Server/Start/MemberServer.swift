@@ -129,7 +129,11 @@ package final class MemberServer: Sendable {
         } catch let error as Fatal {
             throw error
         } catch {
-            throw Fatal(.failure, "\(error)", remedy: "this is a mistake in the program")
+            throw Fatal(
+                .failure,
+                "\(error)",
+                remedy: "this is a bug in etcd-member; please report it"
+            )
         }
     }
 
@@ -154,10 +158,12 @@ package final class MemberServer: Sendable {
         _ = try? await closed.get()
         throw Fatal(
             isOutvoted ? .corruption : .failure,
-            "found data inconsistency with peers: the data differ from those of "
-                + "\(differing.count) other members, such as \(other) "
-                + "(--experimental-initial-corrupt-check)",
-            remedy: "replace this member, or the others if they are the ones that are wrong"
+            """
+            found data inconsistency with peers: this member's hash differs from that of \
+            \(differing.count) other member(s), including \(other) \
+            (--experimental-initial-corrupt-check)
+            """,
+            remedy: "replace this member, or the other members if their data is wrong"
         )
     }
 

@@ -80,10 +80,7 @@ struct Replica {
             directory: plan.directory.log
         )
         plan.logger.warning(
-            """
-            forced a new cluster of this member alone; start it without --force-new-cluster from \
-            now on
-            """,
+            "forced a new one-member cluster; remove --force-new-cluster before the next start",
             metadata: [
                 "removed": "\(forced.removed.map(\.description).joined(separator: ","))",
                 "entries-taken-for-committed": "\(forced.decidedEntries)",

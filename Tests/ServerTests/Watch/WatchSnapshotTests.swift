@@ -39,7 +39,7 @@ extension RunningMembers {
                     while events.count < 40 {
                         events += try await watcher.next().events.map(\.text)
                     }
-                    #expect(machines.log.contains("installs a snapshot"))
+                    #expect(machines.log.contains("applying snapshot"))
                     #expect(events == (0..<40).map { "put k\($0)=v\($0) @\($0 + 2)" })
                     _ = try await first.put(PutRequest("k", "after"))
                     #expect(try await watcher.next().events.map(\.text) == ["put k=after @172"])
