@@ -19,10 +19,6 @@ let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio
 let protobuf: Target.Dependency = .product(name: "SwiftProtobuf", package: "swift-protobuf")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
-let lifecycle: Target.Dependency = .product(
-    name: "ServiceLifecycle",
-    package: "swift-service-lifecycle"
-)
 let arguments: Target.Dependency = .product(
     name: "ArgumentParser",
     package: "swift-argument-parser"
@@ -37,7 +33,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
-        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     ],
     targets: [
         // Level 0: values in, values out.
@@ -103,8 +98,7 @@ let package = Package(
             name: "Operator",
             dependencies: [
                 "Planning", "ClusterAPI", "YAML", "EtcdClient", "EtcdProto", "Storage", "CLinux",
-                "Backup", "Checksum", protobuf, nioCore, nioPosix, nioHTTP1, lifecycle, logging,
-                crypto,
+                "Backup", "Checksum", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
         .target(
@@ -132,7 +126,11 @@ let package = Package(
         // Tests.
         .target(name: "TestKit", dependencies: ["Chance"], path: "Tests/TestKit"),
         .testTarget(name: "TidyTests", dependencies: ["TestKit"]),
-        .testTarget(name: "RaftTests", dependencies: ["Raft", "EtcdProto", "TestKit", protobuf]),
+        .testTarget(
+            name: "RaftTests",
+            dependencies: ["Raft", "EtcdProto", "TestKit", protobuf],
+            exclude: ["Testdata"]
+        ),
         .testTarget(name: "YAMLTests", dependencies: ["YAML", "TestKit"], exclude: ["Testdata"]),
         .testTarget(
             name: "ClusterAPITests",
@@ -200,7 +198,8 @@ let package = Package(
             dependencies: [
                 "TestKit", "EtcdClient", "EtcdProto", "Keyspace", "Member", "Storage",
                 "etcd-member", "etcd-operator", nioCore, nioPosix, protobuf,
-            ]
+            ],
+            exclude: ["Testdata"]
         ),
     ]
 )
@@ -215,4 +214,19 @@ for target in package.targets where target.type != .system && target.name != "Et
         let plain = ["-Onone", "-no-emit-module-separately-wmo"]
         target.swiftSettings?.append(.unsafeFlags(plain))
     }
+}
+
+// `.ci/dev` names one test target here. SwiftPM builds every target of a package before it runs
+// any test, so the package is reduced to that target and its dependencies.
+if let selected = Context.environment["ETCD_OPERATOR_TEST_TARGET"] {
+    var needed: Set<String> = []
+    var pending = [selected]
+    while let name = pending.popLast() {
+        guard needed.insert(name).inserted else { continue }
+        let target = package.targets.first { $0.name == name }
+        for case .byNameItem(let dependency, _) in target?.dependencies ?? [] {
+            pending.append(dependency)
+        }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
 }

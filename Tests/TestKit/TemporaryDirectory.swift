@@ -30,10 +30,8 @@ package func executable(_ path: String) -> String? {
     FileManager.default.isExecutableFile(atPath: path) ? path : nil
 }
 
-/// The folder of the built programs: the one in which the test program itself lies.
+/// The directory of the built executables, which also holds the running test binary.
 package func builtPrograms() -> String {
-    let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
-    let folder = URL(fileURLWithPath: own).deletingLastPathComponent().path
-    return FileManager.default.isExecutableFile(atPath: "\(folder)/etcd-operator")
-        ? folder : "\(repositoryRoot())/.build/release"
+    URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
+        .path
 }

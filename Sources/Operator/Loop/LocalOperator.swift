@@ -4,13 +4,12 @@ package import Logging
 import NIOCore
 import NIOPosix
 import Planning
-import ServiceLifecycle
 import Storage
 import Synchronization
 
 /// The operator on one machine: keeps what the spec files declare running, until it is told to
 /// end. Its end leaves the members serving, unless `stopOnExit` is set.
-package final class LocalOperator: Service {
+package final class LocalOperator: Sendable {
     /// What happens, for a terminal; elements are dropped, oldest first, when nobody reads them.
     package let progress: AsyncStream<Progress>
     package let directory: StateDirectory
@@ -81,7 +80,7 @@ package final class LocalOperator: Service {
         }
     }
 
-    /// Works until graceful shutdown or cancellation.
+    /// Runs until the task is cancelled.
     package func run() async throws {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         report.yield(
@@ -103,25 +102,23 @@ package final class LocalOperator: Service {
         )
         var failure: (any Error)?
         do {
-            try await cancelWhenGracefulShutdown { [self] in
-                try await withThrowingTaskGroup(of: Void.self) { tasks in
-                    tasks.addTask { await LocalOperator.runToEnd { await self.specs.run() } }
-                    tasks.addTask { await self.routeExits() }
-                    tasks.addTask { try await control.run() }
-                    tasks.addTask { await self.supervise(group) }
-                    tasks.addTask { await self.watchWorkers() }
-                    tasks.addTask { await LocalOperator.runToEnd { await self.beat() } }
-                    if let address = configuration.metricsAddress {
-                        let metrics = MetricsServer(
-                            address: address,
-                            group: group,
-                            directory: directory,
-                            logger: logger
-                        )
-                        tasks.addTask { await metrics.run() }
-                    }
-                    try await tasks.waitForAll()
+            try await withThrowingTaskGroup(of: Void.self) { tasks in
+                tasks.addTask { await LocalOperator.runToEnd { await self.specs.run() } }
+                tasks.addTask { await self.routeExits() }
+                tasks.addTask { try await control.run() }
+                tasks.addTask { await self.supervise(group) }
+                tasks.addTask { await self.watchWorkers() }
+                tasks.addTask { await LocalOperator.runToEnd { await self.beat() } }
+                if let address = configuration.metricsAddress {
+                    let metrics = MetricsServer(
+                        address: address,
+                        group: group,
+                        directory: directory,
+                        logger: logger
+                    )
+                    tasks.addTask { await metrics.run() }
                 }
+                try await tasks.waitForAll()
             }
         } catch is CancellationError {
             logger.debug("cancelled")
