@@ -2,30 +2,32 @@ import Raft
 import TestKit
 import Testing
 
-/// etcd-io/raft's own conversations, which are not part of this repository. `RAFT_SCRIPTS` names
-/// their folder; without one there is nothing to run, and the tests say that they are skipped.
+/// The scripts in Testdata, and those in the directory that `RAFT_SCRIPTS` names, such as a copy of
+/// etcd-io/raft's. A relative path starts at the repository root.
 enum RaftScripts {
-    static let folder: String = {
-        let named = environment("RAFT_SCRIPTS") ?? "../shared/raft-scripts"
-        return named.hasPrefix("/") ? named : repositoryRoot() + "/" + named
-    }()
-
-    static func all(in name: String) -> [Script] {
-        Script.all(in: folder + "/" + name)
+    static func all(in kind: String) -> [Script] {
+        Script.all(in: kind) + (external.map { Script.all(in: "\($0)/\(kind)") } ?? [])
     }
 
-    static func areHere(_ name: String) -> Bool {
-        !all(in: name).isEmpty
+    static let external = environment("RAFT_SCRIPTS").map { path in
+        path.hasPrefix("/") ? path : "\(repositoryRoot())/\(path)"
     }
+}
 
-    static let hint: Comment = "no scripts at RAFT_SCRIPTS (or ../shared/raft-scripts)"
+@Suite struct ExternalScriptTests {
+    @Test(.enabled(if: RaftScripts.external != nil))
+    func `RAFT_SCRIPTS names a directory with scripts`() throws {
+        let directory = try #require(RaftScripts.external)
+        let kinds = ["interaction", "confchange", "quorum"]
+        #expect(
+            kinds.contains { !Script.all(in: "\(directory)/\($0)").isEmpty },
+            "no *.txt in \(kinds) below \(directory)"
+        )
+    }
 }
 
 @Suite struct InteractionScriptTests {
-    @Test(
-        .enabled(if: RaftScripts.areHere("interaction"), RaftScripts.hint),
-        arguments: RaftScripts.all(in: "interaction")
-    )
+    @Test(arguments: RaftScripts.all(in: "interaction"))
     func `a group of nodes talks as etcd's does`(script: Script) throws {
         let world = InteractionWorld()
         try script.run(world.handle)
@@ -33,10 +35,7 @@ enum RaftScripts {
 }
 
 @Suite struct ConfChangeScriptTests {
-    @Test(
-        .enabled(if: RaftScripts.areHere("confchange"), RaftScripts.hint),
-        arguments: RaftScripts.all(in: "confchange")
-    )
+    @Test(arguments: RaftScripts.all(in: "confchange"))
     func `a configuration changes as etcd's does`(script: Script) throws {
         var tracker = ProgressTracker(maxInflightMessages: 10)
         var lastIndex = LogIndex.zero
@@ -67,10 +66,7 @@ enum RaftScripts {
 }
 
 @Suite struct QuorumScriptTests {
-    @Test(
-        .enabled(if: RaftScripts.areHere("quorum"), RaftScripts.hint),
-        arguments: RaftScripts.all(in: "quorum")
-    )
+    @Test(arguments: RaftScripts.all(in: "quorum"))
     func `a quorum decides as etcd's does`(script: Script) throws {
         try script.run { try QuorumQuestion($0).answer() }
     }
