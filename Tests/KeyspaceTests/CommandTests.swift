@@ -107,7 +107,7 @@ import Testing
                 }
             }
         }
-        let took = ContinuousClock().measure {
+        let took = cpuTime {
             #expect(throws: Never.self) {
                 try Keyspace(backend: MemoryBackend()).check(request, maxOps: 128)
             }

@@ -240,7 +240,7 @@ import Testing
         var driver = try Driver(MemoryBackend())
         driver.grant(1)
         for number in 0..<50_000 { _ = put("k\(number * 7919 % 50_000)", lease: 1, &driver) }
-        let took = ContinuousClock().measure { _ = driver.revoke(1) }
+        let took = cpuTime { _ = driver.revoke(1) }
         #expect(driver.keyspace.keyCount == 0)
         // It takes about 50 ms; looking for each key among all would take minutes.
         #expect(took < .seconds(5))

@@ -157,7 +157,7 @@ import Testing
     @Test func `leases that come and go take no room for long`() {
         var lessor = Lessor(Lessor.Rules(tickMilliseconds: 100, checkpointSeconds: 300))
         lessor.promote([], electionTicks: 10)
-        let took = ContinuousClock().measure {
+        let took = cpuTime {
             for number in 1...200_000 as ClosedRange<Int64> {
                 lessor.granted(Self.lease(number, 9_000_000_000))
                 lessor.revoked(LeaseID(number))
@@ -176,7 +176,7 @@ import Testing
         var random = Seed(3).generator()
         var expired = 0
         // Two minutes in which every lease is renewed about six times.
-        let took = ContinuousClock().measure {
+        let took = cpuTime {
             for _ in 0..<1_200 {
                 lessor.advance(by: 1)
                 for _ in 0..<1_000 { lessor.renew(LeaseID(Int64(random.below(200_000)) + 1)) }

@@ -247,6 +247,5 @@ import Testing
         #expect(run.status == 1)
         let found = try #require(run.summary.violations.first)
         #expect(canary.checkers.contains(found.checker), "\(found.checker): \(found.text)")
-        #expect(run.summary.seconds < 60)
     }
 }

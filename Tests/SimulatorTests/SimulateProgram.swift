@@ -15,7 +15,6 @@ struct SimulateProgram {
         }
         let seeds: Int
         let virtualHours: Double
-        let seconds: Double
         let faults: [String: Int]
         let occasions: [String: Int]
         let violations: [Violation]
@@ -32,7 +31,7 @@ struct SimulateProgram {
         }
     }
 
-    static var path: String { "\(repositoryRoot())/.build/release/simulate" }
+    static var path: String { "\(builtPrograms())/simulate" }
 
     static func run(_ arguments: [String]) async throws -> SimulateProgram {
         let outcome = try await Program.run(

@@ -61,8 +61,17 @@ import Testing
         #expect(Report(line: "garbage") == nil)
     }
 
-    @Test func `a find shrinks to what it needs`() {
-        let seed = Seed(9)
+    @Test func `a failing run shrinks to the faults, members and time that it needs`() throws {
+        var overrides = Overrides()
+        overrides.kind = .members
+        overrides.members = 5
+        let seed = try #require(
+            (1...100).lazy.map { Seed($0) }.first { seed in
+                let options = overrides.applied(to: seed)
+                return options.faults.active.contains(.pause) && options.faults.active.count > 2
+                    && options.clients > 1 && options.duration > 2_000
+            }
+        )
         // Needs two members and pauses, and half a second.
         func isFound(_ overrides: Overrides) -> Violation? {
             let options = overrides.applied(to: seed)
@@ -71,15 +80,11 @@ import Testing
                 && options.duration >= 500
             return isThere ? Violation("found", "") : nil
         }
-        var overrides = Overrides()
-        overrides.members = 5
-        let all = overrides.applied(to: seed).faults.active
-        guard all.contains(.pause) else { return }
         var shrinker = Shrinker(Violation("found", ""), runs: 1_000, run: isFound)
         let least = shrinker.shrink(seed, overrides).applied(to: seed)
         #expect(least.faults.active == [.pause])
         #expect(least.world.members == 2)
         #expect(least.clients == 1)
-        #expect(least.duration < 1_100)
+        #expect((500...1_000).contains(least.duration))
     }
 }

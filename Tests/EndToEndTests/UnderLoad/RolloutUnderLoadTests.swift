@@ -55,14 +55,20 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
     }
 
-    @Test func `a cluster of one is changed by another member, without a moment of silence`()
-        async throws
+    @Test func `a single member keeps running until its replacement votes and leads`() async throws
     {
         try await LoadedCluster.each([.ours, .v3_4], replicas: 1) { loaded in
-            loaded.ledger.forgetWaits()
+            let bootstrap = try loaded.journal().count
             try loaded.edit("settings: { snapshotCount: 500 }")
             try await loaded.rolledOut(["quickstart-1"], ["--snapshot-count=500"])
-            print("changed for another: a writer waited for \(loaded.ledger.longestWait) at most")
+            let steps = try loaded.journal().dropFirst(bootstrap)
+                .filter { $0["result"] as? String == "done" }
+                .compactMap { $0["kind"] as? String }
+            let removal = try #require(steps.firstIndex(of: "RemoveMember"), "\(steps)")
+            let handover = ["AddLearner", "PromoteLearner", "MoveLeader"]
+            let interruptions = ["StopMembers", "RestartMember", "UpdateMember"]
+            let beforeRemoval = steps[..<removal].filter((handover + interruptions).contains)
+            #expect(beforeRemoval == handover, "\(steps)")
         }
     }
 
