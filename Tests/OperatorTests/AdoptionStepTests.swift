@@ -77,17 +77,17 @@ import Testing
             if case .failure(let error) = result { "\(error)" } else { "it was taken over" }
         }
         let tls = try await adopt(change: { $0.entries[1].clientURLs = ["https://127.0.0.1:2479"] })
-        #expect(refusal(tls).contains("orders-7 speaks TLS"))
+        #expect(refusal(tls).contains("member orders-7 uses TLS"))
         let joining = try await adopt(change: { $0.entries[0].isLearner = true })
-        #expect(refusal(joining).contains("while orders-6 joins"))
+        #expect(refusal(joining).contains("while member orders-6 is joining"))
         let watched = try await adopt(objection: { $0.contains("2479") ? "kubelet would" : nil })
-        #expect(refusal(watched).contains("not taken over: kubelet would"))
+        #expect(refusal(watched).contains("cannot adopt the cluster: kubelet would"))
         let old = try await adopt(version: "3.4.23")
-        #expect(refusal(old).contains("embedded member speaks with etcd 3.5 and later"))
+        #expect(refusal(old).contains("embedded engine requires etcd 3.5 or later"))
         let silent = try await adopt(change: {
             $0.entries[1].clientURLs = ["http://127.0.0.1:2479", "x"]
         })
-        #expect(refusal(silent).contains("while orders-7 does not serve"))
+        #expect(refusal(silent).contains("while member orders-7 is unhealthy"))
     }
 
     @Test func `whoever listens on this machine is found, with who would start it again`()
@@ -97,8 +97,8 @@ import Testing
         let url = "http://127.0.0.1:\(listener.port)"
         // This test may itself run in a service.
         let objection = Overseer.objection(to: url)
-        #expect(objection.map { $0.contains("would start it again") } ?? true)
+        #expect(objection.map { $0.contains("would restart it") } ?? true)
         listener.stop()
-        #expect(Overseer.objection(to: url)?.contains("no process of this machine") == true)
+        #expect(Overseer.objection(to: url)?.contains("no local process found") == true)
     }
 }

@@ -189,7 +189,7 @@ import Testing
         // One of two is no majority.
         try await withMembers(2, suspect: 2) { desk in
             let refusal = try await refusal(of: desk)
-            #expect(refusal.contains("nobody knows whose data is right"))
+            #expect(refusal.contains("a CORRUPT alarm is active, and no majority"))
         }
     }
 
@@ -204,14 +204,14 @@ import Testing
     @Test func `what another member holds differently is no backup`() async throws {
         try await withMembers(2, other: 1) { desk in
             let refusal = try await refusal(of: desk)
-            #expect(refusal.contains("orders-0 holds something else"))
+            #expect(refusal.contains("orders-0 has a different hash"))
         }
     }
 
     @Test func `a copy that holds something else than its member is no backup`() async throws {
         try await withMembers(1, other: 1) { desk in
             let refusal = try await refusal(of: desk)
-            #expect(refusal.contains("the copy of orders-0's database holds something else"))
+            #expect(refusal.contains("snapshot of orders-0 does not match the member's own hash"))
         }
     }
 
@@ -220,7 +220,7 @@ import Testing
     {
         try await withMembers(1, isSealed: true) { desk in
             let job = try desk.job { [keyFile = desk.keyFile] word in
-                if word == "packing" { try? Desk.writeKey(2, to: keyFile) }
+                if word == "compressing" { try? Desk.writeKey(2, to: keyFile) }
             }
             await #expect(throws: OperatorError.self) { try await job.run(BackupJob.Order()) }
             #expect(try desk.stored() == [])
@@ -238,12 +238,12 @@ import Testing
                 defer { teller.finish() }
                 return try await job.run(BackupJob.Order())
             }
-            for await word in words where word == "reading what orders-0 holds" { break }
+            for await word in words where word == "checking the snapshot of orders-0" { break }
             let error = await #expect(throws: OperatorError.self) {
                 try await second.run(BackupJob.Order())
             }
             #expect(error?.code == .locked)
-            #expect(error?.what.contains("reading what orders-0 holds") == true)
+            #expect(error?.what.contains("checking the snapshot of orders-0") == true)
             _ = try await Program.run("/bin/sh", ["-c", "echo >\(desk.gate)"])
             let backup = try await first.value
             #expect(try desk.stored() == [backup.name])
@@ -273,7 +273,7 @@ import Testing
             try FileDisk().rename(desk.store, to: desk.store + ".away")
             try FileDisk().createDirectory(desk.store)
             try job.look()
-            #expect(try desk.complaint().contains("does not have what"))
+            #expect(try desk.complaint().contains("is missing data that this operator wrote"))
         }
     }
 
@@ -282,7 +282,7 @@ import Testing
         try await withMembers(1) { desk in
             left = desk
             let job = try desk.job { [store = desk.store] word in
-                guard word == "packing" else { return }
+                guard word == "compressing" else { return }
                 try? FileDisk().rename(store, to: store + ".away")
                 try? FileDisk().replace(store, with: [])
             }

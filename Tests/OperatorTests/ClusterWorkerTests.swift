@@ -193,7 +193,7 @@ final class Workshop: Sendable {
         _ = await next.worker.pass()
         if command == .delete { next.declare(nil) }
         let answer = try await next.order(command)
-        #expect(answer[0]?.code == .refused && answer[0]?.what.contains("taken over") == true)
+        #expect(answer[0]?.code == .refused && answer[0]?.what.contains("being adopted") == true)
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [ClusterCommand.up, .down])

@@ -47,9 +47,9 @@ import YAML
         )
         let told = conversion.problems.map { $0.described(in: "a.yaml") }
         #expect(told.count == 3, "\(told)")
-        #expect(told[0].hasPrefix("a.yaml:15:7: warning: the flag --name is left out"))
-        #expect(told[1].hasPrefix("a.yaml:16:3: warning: spec.storageSpec: has no counterpart"))
-        #expect(told[2].hasPrefix("a.yaml:18:3: warning: spec.tls: has no counterpart"))
+        #expect(told[0].hasPrefix("a.yaml:15:7: warning: dropped flag --name:"))
+        #expect(told[1].hasPrefix("a.yaml:16:3: warning: spec.storageSpec: has no equivalent"))
+        #expect(told[2].hasPrefix("a.yaml:18:3: warning: spec.tls: has no equivalent"))
     }
 
     @Test func `what is printed is short, and says the same`() throws {
@@ -65,7 +65,7 @@ import YAML
         #expect(kept.spec.engine == .etcd(version: "3.5.21", binary: "/usr/bin/etcd"))
         let old = Self.modern.replacing("v3.5.21", with: "v3.4.3")
         let told = try #require(try convert(old)).problems.first?.description
-        #expect(told?.contains("spec.version: v3.4.3 is not kept") == true)
+        #expect(told?.contains("spec.version: v3.4.3 was dropped") == true)
     }
 
     @Test func `a cluster of coreos' operator brings its environment along`() throws {

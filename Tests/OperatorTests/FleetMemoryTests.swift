@@ -106,7 +106,8 @@ import Testing
             Departure(.dataLost, "", at: Timestamp(seconds: 0))
         )
         #expect(names.map { fleet.takePlace(for: step, of: $0) == nil } == [true, true, false])
-        #expect(fleet.takePlace(for: step, of: names[2]) == "2 other clusters to be repaired")
+        let awaited = "member replacement in 2 other clusters to finish"
+        #expect(fleet.takePlace(for: step, of: names[2]) == awaited)
         _ = observe(fleet, "a")
         #expect(fleet.takePlace(for: step, of: names[2]) == nil)
         // That there shall be fewer members is no repair.

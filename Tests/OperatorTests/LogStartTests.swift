@@ -60,7 +60,7 @@ import Testing
         let early = try Self.start([Self.part(5...8, "a")])
         #expect(early.revisions == [9, 11])
         let hole = try Self.start([parts[0], Self.part(31...40, "c")])
-        #expect(hole.seen.needsFull?.contains("hole before revision 31") == true)
+        #expect(hole.seen.needsFull?.contains("gap before revision 31") == true)
     }
 
     @Test func `while the store is away it goes on after what is known to be saved`() throws {

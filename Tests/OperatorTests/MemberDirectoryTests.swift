@@ -105,7 +105,7 @@ import Testing
         #expect(place.member.state(in: record) == .empty)
         try place.write(place.member.data + "/member/wal/0000000000000000-0000000000000000.wal")
         #expect(place.member.state(in: record) == .intact)
-        try place.member.mark(damage: "found its data corrupt: crc")
+        try place.member.mark(damage: "detected data corruption: crc")
         guard case .damaged(let why) = place.member.state(in: record) else {
             Issue.record("what was found corrupt is damaged")
             return

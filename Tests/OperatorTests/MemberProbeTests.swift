@@ -66,7 +66,7 @@ import Testing
             $0.failures["Range"] = GRPCStatus(.unauthenticated, "etcdserver: invalid auth token")
         }
         #expect(look.probe.verdict == .noLeader && look.probe.hasUsers)
-        #expect(look.probe.message.contains("whom it has just let in"))
+        #expect(look.probe.message.contains("rejects the auth token it just issued"))
     }
 
     @Test func `alarms are those that a member that serves lists`() async throws {
@@ -119,7 +119,7 @@ import Testing
     @Test func `rule 20: two members at one address are none`() async throws {
         let read = try await look { $0.range.header.memberID = 8 }
         #expect(read.probe.verdict == .unknown)
-        #expect(read.probe.message == "two members answer at its address")
+        #expect(read.probe.message == "two different members respond at this address")
         let list = try await look { $0.members.header.memberID = 8 }
         #expect(list.probe.verdict == .serving && list.list == nil)
         try await AnsweringMember.with({ $0.members.header.memberID = 8 }) { member in

@@ -11,7 +11,7 @@ import Testing
     @Test func `the id of an added member is on disk when the step is done`() async throws {
         let desk = try Desk(joining: .some(nil))
         let outcome = try await desk.run(.addLearner(member: "orders-3"))
-        guard case .changed(_, "with f9, a learner") = outcome else {
+        guard case .changed(_, "f9 added as a learner") = outcome else {
             Issue.record("\(outcome)")
             return
         }
@@ -25,10 +25,11 @@ import Testing
         let desk = try Desk(joining: .some(nil))
         desk.members.loseAnswers(to: "add")
         let error = await desk.fails(.addLearner(member: "orders-3"))
-        #expect(error.contains("nobody knows whether it was done"))
+        #expect(error.contains("the outcome of the request is unknown"))
         // Blindly again: the list is read first, and tells.
         let again = try await desk.run(.addLearner(member: "orders-3"))
-        #expect(again == .notYet("somebody is listed with its address by now"))
+        let taken = "another member is already registered with the peer URL of orders-3"
+        #expect(again == .notYet(taken))
         #expect(desk.members.asked.count == 1)
         // The next pass reads the list, and so knows the member.
         let next = plan(desk.seen())
@@ -41,7 +42,7 @@ import Testing
         let desk = try Desk(joining: .some(nil))
         desk.disk.setCapacity(0)
         let error = await desk.fails(.addLearner(member: "orders-3"))
-        #expect(error.contains("orders-3 was added as f9"))
+        #expect(error.contains("added orders-3 as f9"))
         // What is not on disk is not in memory either.
         #expect(desk.known.member("orders-3")?.id == nil)
         desk.disk.setCapacity(.max)
@@ -113,7 +114,7 @@ import Testing
         }
         let step = Step.purge(data: place + "/data")
         let lock = try desk.disk.lock(database)
-        #expect(await desk.fails(step).contains("another process uses the data"))
+        #expect(await desk.fails(step).contains("locked by another process"))
         lock.release()
         #expect(try desk.disk.status(database) != nil)
         // Its operator may have died with half of it removed.
@@ -122,7 +123,7 @@ import Testing
         #expect(try desk.disk.list(place) == ["log"])
         try await desk.run(step)
         let used = desk.directory.member("orders-0").path + "/data"
-        #expect(await desk.fails(.purge(data: used)).contains("it is no trash"))
+        #expect(await desk.fails(.purge(data: used)).contains("outside the trash"))
     }
 
     @Test func `who joins counts as launched at the last moment before its start`() async throws {
@@ -154,7 +155,7 @@ import Testing
         desk.members.loseAnswers(to: "remove")
         let id = desk.id(2)
         let error = await desk.fails(.remove(id: id))
-        #expect(error.contains("nobody knows whether it was done"))
+        #expect(error.contains("the outcome of the request is unknown"))
         #expect(try await desk.run(.remove(id: id)) == .unchanged)
         #expect(desk.members.asked == ["remove \(id)"])
     }
@@ -198,10 +199,10 @@ import Testing
     {
         let desk = try Desk()
         let trash = Step.trash(member: "orders-2")
-        #expect(await desk.fails(trash).contains("listed otherwise"))
+        #expect(await desk.fails(trash).contains("the membership of orders-2 changed"))
         try await desk.run(.remove(id: desk.id(2)))
         desk.members.loseAnswers(to: "settle")
-        #expect(await desk.fails(trash).contains("nobody knows"))
+        #expect(await desk.fails(trash).contains("the outcome of the request is unknown"))
         desk.members.change { $0.failures["settle"] = MemberError(.notYet, "no leader") }
         guard case .notYet = try await desk.run(trash) else {
             Issue.record("it did not wait")
@@ -210,7 +211,7 @@ import Testing
         #expect(try desk.directory.record()?.member("orders-2") != nil)
         desk.members.change { $0.failures = [:] }
         // Where its disk is gone it is not: nothing is forgotten.
-        #expect(await desk.fails(trash).contains("is its disk mounted?"))
+        #expect(await desk.fails(trash).contains("check that its disk is mounted"))
         #expect(try desk.directory.record()?.member("orders-2") != nil)
         try desk.directory.writeSentinel(desk.known.uid)
         for name in desk.known.members.map(\.name) {
@@ -230,7 +231,7 @@ import Testing
         let seen = desk.seen(without: 1)
         // Removing the third leaves one of two that serve; the plan of three was another.
         let error = await desk.fails(.remove(id: desk.id(2)), seen)
-        #expect(error.contains("no quorum by now"))
+        #expect(error.contains("the remaining voters would have no quorum"))
         #expect(desk.members.asked.isEmpty)
         // One that has no vote by now is not missed.
         desk.members.change { $0.list.entries[2].isLearner = true }
@@ -249,7 +250,7 @@ import Testing
         let desk = try Desk(joining: "f3")
         desk.members.loseAnswers(to: "promote")
         let error = await desk.fails(.promote(member: "orders-3"))
-        #expect(error.contains("nobody knows whether it was done"))
+        #expect(error.contains("the outcome of the request is unknown"))
         #expect(try await desk.run(.promote(member: "orders-3")) == .unchanged)
         #expect(desk.members.asked == ["promote f3"])
         #expect(plan(desk.seen()).steps.contains(.admit(member: "orders-3")) == false)
@@ -262,10 +263,10 @@ import Testing
     @Test func `a vote counts when a quorum has written down that it was given`() async throws {
         let desk = try Desk(joining: "f3")
         let admit = Step.admit(member: "orders-3")
-        #expect(await desk.fails(admit).contains("listed otherwise"))
+        #expect(await desk.fails(admit).contains("the membership of orders-3 changed"))
         try await desk.run(.promote(member: "orders-3"))
         desk.members.loseAnswers(to: "settle")
-        #expect(await desk.fails(admit).contains("nobody knows"))
+        #expect(await desk.fails(admit).contains("the outcome of the request is unknown"))
         #expect(try desk.directory.record()?.member("orders-3")?.isVoter == false)
         desk.members.change { $0.failures = [:] }
         #expect(try await desk.run(admit) == .found(.admitted))
@@ -276,7 +277,7 @@ import Testing
         let desk = try Desk(joining: "f3")
         desk.members.change { $0.list.entries.removeLast() }
         let error = await desk.fails(.promote(member: "orders-3"))
-        #expect(error.contains("not listed any more") && desk.members.asked.isEmpty)
+        #expect(error.contains("no longer in the member list") && desk.members.asked.isEmpty)
     }
 
     // MARK: Whose cluster it is
@@ -294,7 +295,7 @@ import Testing
         ]
         for step in steps {
             let error = await desk.fails(step)
-            #expect(error.contains("answers for cluster bad"), "\(step)")
+            #expect(error.contains("reports cluster ID bad"), "\(step)")
         }
         #expect(desk.members.asked.isEmpty)
         // Where one of them is itself, that one is asked.
@@ -329,16 +330,16 @@ import Testing
     @Test func `leadership moves from who has it to one with a vote`() async throws {
         let desk = try Desk()
         let outcome = try await desk.run(.moveLeader(to: "orders-2"))
-        #expect(outcome == .changed(from: "orders-0 leads", to: "orders-2 leads"))
+        #expect(outcome == .changed(from: "leader orders-0", to: "leader orders-2"))
         #expect(desk.members.asked == ["move \(desk.url(0)) \(desk.id(2))"])
         desk.members.change { $0.list.entries[2].isLearner = true }
         let error = await desk.fails(.moveLeader(to: "orders-2"))
-        #expect(error.contains("orders-2 has no vote"))
+        #expect(error.contains("orders-2 is not a voter"))
         desk.members.change { $0.list.entries[2].isLearner = false }
         var leaderless = desk.seen()
         for index in 0..<3 { leaderless.members[index].probe.leaderID = nil }
         let waiting = try await desk.run(.moveLeader(to: "orders-2"), leaderless)
-        #expect(waiting == .notYet("nobody is seen to lead"))
+        #expect(waiting == .notYet("no known leader"))
         #expect(desk.members.asked.count == 1)
     }
 

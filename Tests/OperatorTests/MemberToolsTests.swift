@@ -69,7 +69,8 @@ import Testing
             let other = try await salvage(by: "echo 'no'; \(end)")
             #expect(other.hasPrefix("process: ") && other.hasSuffix("failed: no"), "\(other)")
         }
-        #expect(try await salvage(by: "true").hasPrefix("process: salvage told nothing"))
+        let silent = try await salvage(by: "true")
+        #expect(silent.hasPrefix("process: `snapshot salvage` printed no result"))
     }
 
     @Test func `what a real etcd holds is saved though it lets nobody in without a name`()

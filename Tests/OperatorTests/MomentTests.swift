@@ -30,7 +30,7 @@ import Testing
         let error = #expect(throws: OperatorError.self) {
             try Moment("latest+3").restore(from: 100)
         }
-        #expect(error?.description.contains("name the backup: NAME+3") == true)
+        #expect(error?.description.contains("specify a backup by name: NAME+3") == true)
     }
 
     @Test func `now is no moment of the past`() {

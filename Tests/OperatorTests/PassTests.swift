@@ -32,9 +32,9 @@ import Testing
         let told = normal.filter { ["Scaling", "Scaled"].contains($0) }
         #expect(told == ["Scaling", "Scaling", "Scaled"])
         let journal = try stage.cluster.journal()
-        let admitted = journal.first { $0.step == "count orders-3 as a voter" }
-        #expect(admitted?.before?.hasSuffix(", no vote") == true)
-        #expect(admitted?.after?.hasSuffix(", a vote") == true)
+        let admitted = journal.first { $0.kind == "RecordVoter" && $0.target == "orders-3" }
+        #expect(admitted?.before?.hasSuffix(", non-voter") == true)
+        #expect(admitted?.after?.hasSuffix(", voter") == true)
     }
 
     @Test(.timeLimit(.minutes(1)))
@@ -217,7 +217,7 @@ import Testing
         }
         await stage.pass(finishing: false)
         func lines(_ stage: WorkerStage) throws -> [JournalEntry] {
-            try stage.cluster.journal().filter { $0.step.hasPrefix("\(Step.compact)") }
+            try stage.cluster.journal().filter { $0.kind == Step.compact.kind }
         }
         #expect(try lines(stage).isEmpty, "it is still being done")
         for _ in 0..<2 {
@@ -238,7 +238,7 @@ import Testing
         stage.setClock(by: 7200)
         await stage.pass(2)
         let told = try stage.cluster.events().filter { $0.reason == "ClockJumped" }
-        #expect(told.map(\.message) == ["the machine's clock went forward by 7200 s"])
+        #expect(told.map(\.message) == ["the system clock jumped forward by 7200s"])
     }
 
     @Test(
@@ -269,7 +269,7 @@ import Testing
         await stage.pass(2)
         let backup = try #require(try stage.cluster.status()?.backup)
         #expect(backup.next?.description == next)
-        let isUnknown = backup.message?.contains("knows no time zone \(zone)") ?? false
+        let isUnknown = backup.message?.contains("time zone \(zone) is unknown") ?? false
         #expect(isUnknown == (zone == "Mars/Olympus"))
     }
 
@@ -398,7 +398,7 @@ import Testing
         stage.declare("replicas: 3, maintenance: { hashCheck: 10s }")
         stage.wait(11)
         await stage.pass(finishing: false)
-        let waiting = "the end of: compare the members' data"
+        let waiting = "completion of: compare the members' data hashes"
         #expect(try stage.cluster.status()?.plan?.waitingFor == waiting)
 
         let starts = stage.processes.commands.count

@@ -98,7 +98,7 @@ import Testing
             #expect(second.violations.isEmpty, "after \(syncs) syncs: \(second.violations)")
             #expect(second.isSettled, "after \(syncs) syncs: \(second.lastPlan)")
             if !first.disk.isCrashed {
-                #expect(first.lastPlan.hasPrefix("3 members serving"))
+                #expect(first.lastPlan.hasPrefix("3 members healthy"))
                 return
             }
             syncs += 1

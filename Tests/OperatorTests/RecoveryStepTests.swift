@@ -176,7 +176,7 @@ import Testing
             Issue.record("nobody was chosen")
             return
         }
-        #expect(to.hasSuffix("its data is in doubt, and there is no other"))
+        #expect(to.hasSuffix("its data is suspect, but no other member survived"))
     }
 
     @Test func `rule 9: a recovery that has no room says how much it takes, and leaves nothing`()
@@ -186,7 +186,7 @@ import Testing
         try await desk.run(.chooseSurvivor)
         desk.disk.setCapacity(256 << 20)
         let error = await desk.fails(.salvage)
-        #expect(error.contains("are free, and it takes"), "\(error)")
+        #expect(error.contains("not enough free space") && error.contains(", need "), "\(error)")
         #expect(desk.names("recovery") == nil)
         desk.disk.setCapacity(.max)
         try await desk.run(.salvage)

@@ -255,7 +255,7 @@ import Testing
             $0.id = "clone"
             $0.cluster = "orders-2"
         }
-        #expect(answer.contains("backup latest of default/orders-2 is not there"))
+        #expect(answer.contains("backup latest of default/orders-2 not found"))
     }
 
     @Test func `a cluster that the store has never seen begins with nothing`() async throws {
@@ -316,13 +316,13 @@ import Testing
         let desk = try Desk()
         try desk.store("full-1", place: place)
         let answer = try await desk.fetch()
-        #expect(answer.contains("taken on another machine, or in another folder"))
+        #expect(answer.contains("taken on another machine or from another state directory"))
         #expect(answer.contains("etcd-operator restore orders"))
         // Whoever asks for it is not asked.
         #expect(try await desk.fetch { $0.id = "back" } == "backup full-1")
         try desk.store("full-2", at: 60, restores: ["seed"], place: place)
         let again = try await desk.fetch { $0.id = "seed" }
-        #expect(again.contains("had restore seed behind it") && again.contains("another id"))
+        #expect(again.contains("had already run restore seed") && again.contains("a different id"))
     }
 
     @Test func `backups that cannot be used, and a Manual policy, are questions too`() async throws
@@ -355,8 +355,8 @@ import Testing
             $0.id = "back"
             $0.time = Timestamp(seconds: 1_800_000_100)
         }
-        #expect(refusal.contains("changes of default/orders were not saved"))
-        #expect(refusal.contains("these can be reached: revision 7"))
+        #expect(refusal.contains("the delta log of default/orders is empty"))
+        #expect(refusal.contains("restorable: revision 7"))
     }
 
     @Test func `what is to be restored gets to whoever fetches it, but for the URL`() throws {
@@ -409,7 +409,7 @@ import Testing
         // Every byte is as it was stored, and the tool reads another hash from them.
         try desk.store("full-1", hash: 2)
         let failure = try await desk.fetch { $0.id = "back" }
-        #expect(failure.contains("full-1 holds something else than it did when it was taken"))
+        #expect(failure.contains("full-1 does not match the hash in its manifest"))
         let left = try desk.disk.list("/state/clusters/default/orders/restore")
         #expect(left.filter { $0.hasPrefix("snapshot") }.isEmpty)
     }

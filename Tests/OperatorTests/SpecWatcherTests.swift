@@ -79,7 +79,7 @@ import Testing
         for _ in 0..<2 { desk.watcher.look() }
         let watcher = desk.watcher.current
         #expect(watcher.missing(ClusterName(name: "alpha"), at: monotonicNow()) == nil)
-        #expect(watcher.problems.contains { $0.contains("nothing is there") })
+        #expect(watcher.problems.contains { $0.contains("dangling link to") })
         // Without the link it is one.
         try desk.disk.remove(link)
         #expect(try desk.isSeenToBeAbsent())

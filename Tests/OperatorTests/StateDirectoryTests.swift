@@ -30,7 +30,7 @@ import Testing
         let error = #expect(throws: OperatorError.self) {
             try StateDirectory(existing: folder.path)
         }
-        #expect(error?.code == .notFound && error?.what == "this is no state directory")
+        #expect(error?.code == .notFound && error?.what == "not a state directory")
     }
 
     @Test func `an unwritable place is an error that says what to do`() throws {
@@ -61,7 +61,7 @@ import Testing
         let error = #expect(throws: OperatorError.self) {
             try StateDirectory(creating: folder.path + "/state", mounts: bare)
         }
-        #expect(error?.remedy == "`mount \(folder.path)`")
+        #expect(error?.remedy == "run `mount \(folder.path)`")
         #expect(fileNames(in: folder.path).isEmpty)
         let mounted = MountTable(
             fstab: fstab,
@@ -93,7 +93,7 @@ import Testing
         record.members.append(record.members[0])
         try cluster.save(record)
         let error = #expect(throws: OperatorError.self) { try cluster.record() }
-        #expect(error?.what.contains("two members have one name") == true)
+        #expect(error?.what.contains("two members have the same name") == true)
     }
 
     @Test func `a place without state is an error and is not made`() throws {

@@ -40,7 +40,7 @@ import Testing
             let error = #expect(throws: StateFile.Unusable.self) {
                 try StateFile.decode(ClusterRecord.self, from: Array(other.utf8))
             }
-            let reason = "its format \(number) is \(age) than this program understands (3)"
+            let reason = "format \(number) is \(age) than the supported format 3"
             #expect(error?.reason == reason)
         }
     }

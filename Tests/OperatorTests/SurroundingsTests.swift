@@ -80,7 +80,7 @@ import Testing
             name: "a transient unit",
             cgroup: "0::/system.slice/run-u7.service\n",
             files: ["/run/systemd/transient/run-u7.service": "[Service]\nOOMPolicy=continue\n"],
-            warnings: ["run-u7.service ends the members"]
+            warnings: ["run-u7.service stops the members"]
         ),
         Case(
             name: "an instance of a template",
@@ -101,19 +101,19 @@ import Testing
                 "/etc/systemd/user/etcd-operator.service": "[Service]\n",
             ]
         ),
-        Case(name: "files that are elsewhere", warnings: ["were not found"]),
+        Case(name: "files that are elsewhere", warnings: ["cannot find the unit files"]),
         Case(
             name: "the main process of a container",
             cgroup: "0::/\n",
             status: "Pid:\t1\nPPid:\t0\n",
-            warnings: ["end with this container"]
+            warnings: ["because this container stops"]
         ),
         Case(
             name: "below a container's main process",
             cgroup: "0::/\n",
             status: "Pid:\t7\nPPid:\t1\nNSsid:\t1\n",
             isContainer: true,
-            warnings: ["end with this container"]
+            warnings: ["because this container stops"]
         ),
         Case(
             name: "an orphan in a container",
