@@ -13,7 +13,7 @@ extension EndToEndTests {
     struct ServiceTests {
         private static let unit = "etcd-operator.service"
 
-        @Test func `rule 33: a service as the README installs it loses no member`() async throws {
+        @Test func `rule 33: a service installed as in Install.md loses no member`() async throws {
             try await SystemdMachine.with { machine in
                 try await install(on: machine)
                 let verified = try await machine.tell(
@@ -41,7 +41,7 @@ extension EndToEndTests {
             try await SystemdMachine.with { machine in
                 try await install(on: machine)
                 let before = try await machine.run("journalctl --unit \(Self.unit)")
-                #expect(!before.contains("ends the members"), "\(before)")
+                #expect(!before.contains("stops the members"), "\(before)")
                 try await machine.run(
                     """
                     mkdir /etc/systemd/system/\(Self.unit).d
@@ -53,18 +53,19 @@ extension EndToEndTests {
                 )
                 try await eventually("the operator warns") {
                     try await machine.run("journalctl --unit \(Self.unit)")
-                        .contains("ends the members with the operator (KillMode=control-group)")
+                        .contains("stops the members with the operator (KillMode=control-group)")
                 }
             }
         }
 
-        /// The commands of the README, word by word, where root needs no `sudo`.
+        /// Runs the commands of Install.md verbatim, with a stand-in for `sudo`.
         private func install(on machine: SystemdMachine) async throws {
-            let readme = String(
-                decoding: try readFile("\(repositoryRoot())/README.md"),
+            let manual = String(
+                decoding: try readFile("\(repositoryRoot())/Sources/Docs.docc/Install.md"),
                 as: UTF8.self
             )
-            let section = try #require(readme.split(separator: "## As a service").last)
+            let heading = "\n## Run as a systemd service\n"
+            let section = try #require(manual.split(separator: heading).dropFirst().first)
             let block = try #require(section.split(separator: "```sh\n").dropFirst().first)
             let commands = try #require(block.split(separator: "```").first)
             try await machine.run(
