@@ -53,7 +53,7 @@ extension EndToEndTests {
             let all = [rows, plans, documents, warnings, events, journal, log, logs]
             // What they begin with.
             try await eventually("they have begun") {
-                rows.output.contains("3/3") && plans.output.contains("3 members serving")
+                rows.output.contains("3/3") && plans.output.contains("3 members healthy")
                     && events.output.contains("Bootstrapped")
                     && journal.output.contains("publish the endpoints")
                     && log.output.contains("\n")
@@ -66,7 +66,7 @@ extension EndToEndTests {
                 return newRun?.contains("ready to serve") == true
                     && warnings.output.contains("Killed")
                     && events.output.contains("MemberRestarted")
-                    && journal.output.contains("reason: quickstart-1 was ended by signal 9")
+                    && journal.output.contains("reason: quickstart-1 was killed by signal 9")
             }
             // A state that does not last may be gone before somebody looks: this one lasts.
             let down = try await cluster.operatorCommand("down", "quickstart")
@@ -123,7 +123,7 @@ extension EndToEndTests {
             #expect(restart.status == 0, "\(restart.errors)")
             let status = try await cluster.operatorCommand("rollout", "status", "quickstart")
             #expect(status.status == 0, "\(status.output)\(status.errors)")
-            #expect(status.output.hasSuffix("is as its spec says: generation 2\n"))
+            #expect(status.output.hasSuffix("is rolled out: generation 2\n"))
             let after = cluster.members()
             #expect(after.map(\.name) == before.map(\.name))
             #expect(Set(after.map(\.pid)).isDisjoint(with: before.map(\.pid)))
@@ -215,14 +215,14 @@ extension EndToEndTests {
         private func checkPlan(_ cluster: RunningCluster) async throws {
             try await eventually("nothing is left to do") {
                 let words = try await cluster.operatorCommand("plan", "ec/quickstart")
-                return words.output.contains("Next:         nothing\n")
-                    && !words.output.contains("Not as it should be")
+                return words.output.contains("Next:         none\n")
+                    && !words.output.contains("Abnormal conditions")
             }
             let tree = try json(
                 try await cluster.operatorCommand("plan", "quickstart", "-o", "json").output
             )
             #expect(tree["operatorRunning"] as? Bool == true)
-            #expect((tree["plan"] as? [String: Any])?["reason"] as? String == "3 members serving")
+            #expect((tree["plan"] as? [String: Any])?["reason"] as? String == "3 members healthy")
             let both = try await cluster.operatorCommand("plan", "quickstart", "-A")
             #expect(both.status == 2)
         }
@@ -256,7 +256,7 @@ extension EndToEndTests {
             let rows = table.output.split(separator: "\n")
             let headings = rows[0].split(separator: " ").map(String.init)
             #expect(headings == ["TIME", "STEP", "RESULT", "REASON"])
-            #expect(rows.contains { $0.contains("start quickstart-2 as a new member") })
+            #expect(rows.contains { $0.contains("start quickstart-2 as an initial member") })
             let wide = try await cluster.operatorCommand("journal", "quickstart", "-o", "wide")
             #expect(wide.output.contains("BEFORE"))
             let tree = try json(
@@ -265,8 +265,16 @@ extension EndToEndTests {
             let items = try #require(tree["items"] as? [[String: Any]])
             #expect(items.count == rows.count - 1)
             #expect(items.allSatisfy { $0["result"] as? String == "done" })
+            #expect(items.allSatisfy { $0["kind"] is String })
+            let starts = items.filter { $0["kind"] as? String == "StartMember" }
+            let started = Set(starts.map { $0["target"] as? String ?? "" })
+            #expect(started == ["quickstart-0", "quickstart-1", "quickstart-2"])
+            let completion = try #require(
+                items.first { $0["kind"] as? String == "CompleteBootstrap" }
+            )
+            #expect(!completion.keys.contains("target"))
             let none = try await cluster.operatorCommand("journal", "quickstart", "--since", "0s")
-            #expect(none.output.isEmpty && none.errors.contains("Nothing was changed"))
+            #expect(none.output.isEmpty && none.errors.contains("No journal entries"))
         }
 
         private func checkDescription(_ cluster: RunningCluster) async throws {
@@ -342,7 +350,9 @@ extension EndToEndTests {
             #expect(refused.status == 1 && refused.output.isEmpty)
             #expect(refused.errors.contains("no endpoints"), "\(refused.errors)")
             let logs = try await cluster.operatorCommand("logs", "never")
-            #expect(logs.status == 3 && logs.errors.contains("was ever started"))
+            #expect(
+                logs.status == 3 && logs.errors.contains("none of its members has been started")
+            )
             await cluster.stop()
         }
 

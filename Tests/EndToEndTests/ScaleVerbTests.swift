@@ -63,7 +63,7 @@ extension EndToEndTests {
                     && got.output.contains("generation: 2\n")
             }
             let again = try await cluster.operatorCommand("scale", "quickstart", "--replicas", "5")
-            #expect(again.output == "quickstart: spec.replicas is 5 already\n")
+            #expect(again.output == "quickstart unchanged: spec.replicas is 5\n")
             try await checkWithoutOperator(cluster)
             await cluster.stop()
         }
@@ -73,7 +73,7 @@ extension EndToEndTests {
             try await cluster.controller.waitForExit()
             let back = try await cluster.operatorCommand("scale", "quickstart", "--replicas", "3")
             #expect(back.status == 0)
-            #expect(back.errors.contains("the next one takes it up"))
+            #expect(back.errors.contains("the edit applies when one starts"))
             let spec = try text(cluster).replacingOccurrences(
                 of: "replicas: 3",
                 with: "replicas: &three 3"

@@ -34,10 +34,11 @@ import Testing
 
     @Test(arguments: [
         ("etcdcluster.spec.healing", "replaceAfter <duration>, default 5m"),
-        ("etcdclusters.spec.healing.replaceAfter", "Takes a duration from 1s to 1d"),
+        ("etcdclusters.spec.healing.replaceAfter", "Accepts a duration from 1s to 1d"),
         ("ec.spec.settings", "Rule: electionTimeout must be at least five times"),
         ("ec.status.members", "name <string>"), ("spec", "replicas <integer>, default 3"),
-        ("spec.maintenance.window", "only defragmentation waits"), ("ec", "status <object>"),
+        ("spec.maintenance.window", "maintenance windows are not supported"),
+        ("ec", "status <object>"),
     ])
     func `explain says what a field is`(field: String, says: String) async throws {
         let outcome = try await run("explain", field)
@@ -71,17 +72,17 @@ import Testing
 
         let good = try await run("validate", Self.samples)
         #expect(good.status == 0)
-        #expect(good.output.hasSuffix("\n2 files, 2 clusters, 0 errors, 0 warnings\n"))
+        #expect(good.output.hasSuffix("\n8 files, 8 clusters, 0 errors, 0 warnings\n"))
 
         let mixed = try await run("validate", bad, Self.samples)
         #expect(mixed.status == 1)
-        #expect(mixed.errors.contains("\(bad):4:8: error: spec.replica: there is no such field"))
+        #expect(mixed.errors.contains("\(bad):4:8: error: spec.replica: unknown field"))
         #expect(mixed.errors.contains("\(bad):4:28: error: spec.paused: expected true or false"))
-        #expect(mixed.output.hasSuffix("\n3 files, 2 clusters, 2 errors, 0 warnings\n"))
+        #expect(mixed.output.hasSuffix("\n9 files, 8 clusters, 2 errors, 0 warnings\n"))
 
         let missing = try await run("validate", "\(folder.path)/none", bad)
         #expect(missing.status == 3)
-        #expect(missing.errors.contains("\(folder.path)/none: there is no such file"))
+        #expect(missing.errors.contains("\(folder.path)/none: no such file or directory"))
         #expect(missing.errors.contains("spec.replica"), "the others are checked all the same")
 
         // Named twice is read once; declared twice is a mistake.
@@ -91,7 +92,7 @@ import Testing
         try FileManager.default.copyItem(atPath: "\(Self.samples)/quickstart.yaml", toPath: copy)
         let both = try await run("validate", Self.samples, copy)
         #expect(both.status == 1)
-        #expect(both.errors.contains("cluster default/quickstart is declared in"))
+        #expect(both.errors.contains("cluster default/quickstart is also declared in"))
 
         let nothing = try await run("validate", "-")
         #expect(nothing.status == 0)
@@ -101,13 +102,13 @@ import Testing
 
     @Test func `a deleted backup is had back by its name`() async throws {
         let outcome = try await run("backup", "delete", "quickstart", "latest", "--undo")
-        #expect(outcome.status == 2 && outcome.errors.contains("needs the backup's name"))
+        #expect(outcome.status == 2 && outcome.errors.contains("requires a backup name"))
     }
 
     @Test func `output that a full disk has cut off is a failure`() async throws {
         let command = "exec '\(builtPrograms())/etcd-operator' crd >/dev/full"
         let outcome = try await Program.run("/bin/sh", ["-c", command])
         #expect(outcome.status == 1)
-        #expect(outcome.errors.contains("not all of the output"), "\(outcome.errors)")
+        #expect(outcome.errors.contains("cannot write to standard output"), "\(outcome.errors)")
     }
 }

@@ -33,11 +33,13 @@ extension EndToEndTests {
             let down = try await cluster.operatorCommand("down", "--all")
             #expect(down.status == 0, "\(down.errors)")
             #expect(cluster.members().map(\.name) == ["two-0"])
-            #expect(down.output == "one is down; its data stays\n")
+            #expect(down.output == "one is down; its data is kept\n")
 
             // The hint of one verb fits the next.
             let up = try await cluster.operatorCommand("up", "etcdcluster/two", "-n", "shop")
-            #expect(up.output == "two -n shop may run: the operator starts its members\n")
+            #expect(
+                up.output == "two -n shop is marked as up: the operator will start its members\n"
+            )
             let refused = try await cluster.operatorCommand("delete", "ec/one")
             #expect(refused.status == 4, "\(refused.errors)")
 
@@ -59,7 +61,7 @@ extension EndToEndTests {
             #expect(got.errors.contains(path), "\(got.errors)")
             let down = try await cluster.operatorCommand("down", "--all", "-A")
             #expect(down.status == 1)
-            #expect(down.output == "two -n shop is down; its data stays\n")
+            #expect(down.output == "two -n shop is down; its data is kept\n")
             #expect(cluster.members().isEmpty)
             try Data(record).write(to: URL(fileURLWithPath: path))
         }

@@ -59,16 +59,17 @@ extension EndToEndTests {
                     let (count, bytes) = fromReal ? (5_400, 100) : (80, 1_000_000)
                     try await cluster.ledger.fill(count, bytes: bytes, through: client)
                     // A leader of ours keeps more for a follower that is slow.
-                    let words = fromReal ? "compacted Raft logs" : "compacted the log"
                     try await eventually("all have cut their logs", within: .seconds(60)) {
                         try await cluster.ledger.fill(20, bytes: bytes, through: client)
-                        return cluster.machines.allSatisfy { $0.log.contains(words) }
+                        return cluster.machines.allSatisfy {
+                            $0.log.contains("compacted Raft logs")
+                        }
                     }
                 },
                 { cluster in
                     let old = cluster.machines
                     let first = try await cluster.join(migration.new, flags: joining)
-                    let applied = fromReal ? "installs a snapshot" : "applied snapshot"
+                    let applied = fromReal ? "applying snapshot" : "applied snapshot"
                     #expect(first.log.contains(applied))
                     try await cluster.lead(first)
                     try await cluster.progress()
@@ -97,7 +98,7 @@ extension EndToEndTests {
                 try await cluster.ledger.fill(5_400, bytes: 100, through: real.etcd)
                 try await cluster.lead(real)
                 let late = try await cluster.join(.ours, flags: joining)
-                #expect(late.log.contains("installs a snapshot"))
+                #expect(late.log.contains("applying snapshot"))
                 try await cluster.lead(late)
                 try await cluster.join(.ours, flags: joining)
                 for machine in cluster.machines {

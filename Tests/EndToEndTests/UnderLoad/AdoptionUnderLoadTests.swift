@@ -39,8 +39,10 @@ extension EndToEndTests.HealingUnderLoadTests {
                 for machine in machines { try await machine.waitForEnd() }
                 let kept = try await loaded.cluster.etcdctl("get", "before", "--print-value-only")
                 #expect(kept == "kept\n")
-                let done = try loaded.journal().compactMap { $0["step"] as? String }
-                #expect(done.first == "take over the cluster at \(machines[1].client)")
+                let first = try #require(try loaded.journal().first)
+                #expect(first["kind"] as? String == "AdoptCluster")
+                let step = first["step"] as? String ?? ""
+                #expect(step.hasSuffix(machines[1].client), "\(step)")
                 print(
                     "\(theirs) taken over: a writer waited for \(loaded.ledger.longestWait) at most"
                 )

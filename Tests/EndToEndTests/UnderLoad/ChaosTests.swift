@@ -9,7 +9,9 @@ extension EndToEndTests.HealingUnderLoadTests {
             "metadata: { name: quickstart, annotations: { etcd-operator.dev/chaos: allowed } }"
         try await LoadedCluster.with(.ours) { loaded in
             let refused = try await loaded.chaos("kill-leader")
-            #expect(refused.status == 4 && refused.errors.contains("does not allow it"))
+            #expect(
+                refused.status == 4 && refused.errors.contains("chaos scenarios are not allowed")
+            )
             let spec = try readFile(loaded.cluster.spec)
             let allowed = String(decoding: spec, as: UTF8.self)
                 .replacing("metadata: { name: quickstart }", with: consent)
@@ -22,7 +24,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             }
             try await loaded.survives("wipe-follower")
             let again = try await loaded.chaos("wipe-follower")
-            #expect(again.status == 4 && again.errors.contains("one replacement an hour"))
+            #expect(again.status == 4 && again.errors.contains("one replacement per hour"))
         }
     }
 }

@@ -18,9 +18,9 @@ extension EndToEndTests {
                     let backup = try loaded.status()["backup"] as? [String: Any]
                     return backup?["drill"] != nil
                 }
-                try await loaded.awaitDrill("True", "DrillPassed", "as it was saved")
+                try await loaded.awaitDrill("True", "DrillPassed", "restored and verified in")
                 let verified = try await loaded.verify("latest", "--restore")
-                #expect(verified.output.contains("was restored within"), "\(verified.errors)")
+                #expect(verified.output.contains(" restored in "), "\(verified.errors)")
                 let future = try await loaded.verify("9000000000", "--restore")
                 #expect(future.status == 3, "\(future.output)\(future.errors)")
                 // It says nothing about those moments that there are.
@@ -42,7 +42,7 @@ extension EndToEndTests {
                 try await loaded.told("BackupDamaged", "\(backup): its data is damaged")
                 // The disk was at fault, and is mended; and then the backup is again.
                 try mend()
-                #expect(try await loaded.verify(backup).output == "backup \(backup) is whole\n")
+                #expect(try await loaded.verify(backup).output == "backup \(backup) is intact\n")
                 _ = try loaded.damage(backup)
                 #expect(try await loaded.verify(backup).status == 1)
                 try await loaded.told("BackupDamaged", "\(backup): its data is damaged")
@@ -52,7 +52,7 @@ extension EndToEndTests {
                     "quickstart",
                     backup
                 )
-                #expect(outcome.output == "\(backup) is gone\n", "\(outcome.errors)")
+                #expect(outcome.output == "\(backup) permanently deleted\n", "\(outcome.errors)")
                 #expect(try await loaded.verify("latest", "--restore").status == 0)
                 try await loaded.awaitDrill("True", "DrillPassed", "")
 
@@ -85,7 +85,7 @@ extension EndToEndTests {
             let before = try readFile(cluster.spec)
             let planned = try await cluster.operatorCommand("restore", "quickstart", "--plan")
             #expect(planned.status == 0, "\(planned.errors)")
-            for words in ["Goes back to", "Reachable", "To fetch"] {
+            for words in ["Restore to:", "Restorable:", "Download:"] {
                 #expect(planned.output.contains(words), "\(planned.output)")
             }
             #expect(try readFile(cluster.spec) == before)

@@ -25,7 +25,10 @@ extension EndToEndTests.HealingUnderLoadTests {
             try loaded.kill("quickstart-1")
             try await loaded.restarted(["quickstart-1"], since: running)
             try await loaded.settle(as: names)
-            #expect(try loaded.journal().contains { $0["step"] as? String == "start quickstart-1" })
+            let starts = try loaded.journal().filter { $0["kind"] as? String == "StartMember" }
+            let start = try #require(starts.last { $0["target"] as? String == "quickstart-1" })
+            // Only the description distinguishes a restart from the start of an initial member.
+            #expect(start["step"] as? String == "start quickstart-1")
 
             // Whose files these are a member's log tells as well.
             try loaded.lose(["members/quickstart-2/identity.json", "members/.sentinel"])

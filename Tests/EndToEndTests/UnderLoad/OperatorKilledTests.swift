@@ -82,21 +82,23 @@ extension LoadedCluster {
         var removed: [String] = []
         var enlisted = 0
         for line in try journal() where line["result"] as? String == "done" {
-            let step = line["step"] as? String ?? ""
+            let kind = line["kind"] as? String
             let before = line["before"] as? String ?? ""
             let after = line["after"] as? String ?? ""
             let learners = before.components(separatedBy: "(learner)").count - 1
             #expect(learners <= 1, "\(line)")
-            if step.hasPrefix("add ") {
+            if kind == "AddLearner" {
                 #expect(learners == 0, "\(line)")
-                let id = String(after.dropFirst("with ".count).prefix { $0 != "," })
+                // The target is the member's name. Its ID is only in `after`, as the first word.
+                let id = String(after.prefix { $0 != " " })
+                #expect(UInt64(id, radix: 16) != nil, "\(line)")
                 #expect(!added.contains(id) && !removed.contains(id), "\(line)")
                 added.append(id)
-            } else if step.hasPrefix("remove member ") {
-                let id = String(after.dropFirst("without ".count))
+            } else if kind == "RemoveMember" {
+                let id = try #require(line["target"] as? String)
                 #expect(!removed.contains(id), "\(line)")
                 removed.append(id)
-            } else if step.hasPrefix("choose name and ports for another") {
+            } else if kind == "AllocateMember" {
                 enlisted += 1
             }
         }

@@ -114,7 +114,8 @@ extension EndToEndTests {
             let file = "\(loaded.cluster.folder.path)/past.db"
             let said = try await loaded.look("export", moment, file)
             defer { try? FileManager.default.removeItem(atPath: file) }
-            let revision = said.split(whereSeparator: \.isWhitespace).last.flatMap { Int64($0) }
+            // The output is `exported revision N to FILE`.
+            let revision = said.split(separator: " ").dropFirst(2).first.flatMap { Int64($0) }
             return (try #require(revision, "\(said)"), try keys(in: file))
         }
 

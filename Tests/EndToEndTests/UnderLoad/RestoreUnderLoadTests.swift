@@ -72,21 +72,19 @@ extension EndToEndTests {
                     try await loaded.replaceOperator()
                 }
                 let steps = [
-                    "put the cluster back", "stop", "find the survivor", "save all",
-                    "make the first member", "put the old members' directories",
+                    "BeginRestore", "StopMembers", "SelectSurvivor", "SnapshotSurvivor",
+                    "CreateSeedMember", "RetireOldMembers",
                 ]
                 for step in steps {
                     try await eventually("the step `\(step)`", within: .seconds(30)) {
-                        try loaded.steps().contains { $0.hasPrefix(step) }
+                        try loaded.stepKinds().contains(step)
                             || loaded.restoreStatus() == "Done"
                     }
                     try await loaded.replaceOperator()
                 }
                 try await loaded.awaitRestore("back")
                 #expect(try await loaded.answer() == "before\n")
-                let begun = try loaded.journal().filter {
-                    ($0["step"] as? String)?.hasPrefix("put the cluster back") == true
-                }
+                let begun = try loaded.journal().filter { $0["kind"] as? String == "BeginRestore" }
                 #expect(!begun.isEmpty && begun.count { $0["result"] as? String == "done" } <= 1)
                 let record = try readStatus("\(loaded.folder)/cluster.json")
                 #expect((record["restores"] as? [Any])?.count == 1)
@@ -268,7 +266,7 @@ extension LoadedCluster {
                 "-o",
                 "name"
             )
-            if outcome.errors.contains("another backup is on its way") { return false }
+            if outcome.errors.contains("another backup is in progress") { return false }
             #expect(outcome.status == 0, "\(outcome.errors)")
             name = outcome.output.split(separator: "/").last.map { $0.filter { $0 != "\n" } }
             return true
@@ -350,9 +348,9 @@ extension LoadedCluster {
         try await cluster.etcdctl("get", "answer", "--print-value-only")
     }
 
-    /// What the journal says that was done.
-    fileprivate func steps() throws -> [String] {
-        try journal().compactMap { $0["step"] as? String }
+    /// The `kind` of each journal entry, oldest first.
+    fileprivate func stepKinds() throws -> [String] {
+        try journal().compactMap { $0["kind"] as? String }
     }
 
     /// Ends the operator without a word, and starts another one once `body` has happened.

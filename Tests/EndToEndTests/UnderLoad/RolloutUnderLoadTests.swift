@@ -164,7 +164,8 @@ extension EndToEndTests.HealingUnderLoadTests {
                 )
                 #expect(said.status == (verb == ["validate"] ? 1 : 4))
                 let text = (said.output + said.errors).split(whereSeparator: \.isWhitespace)
-                #expect(text.joined(separator: " ").contains("etcd goes back by no minor version"))
+                let refusal = "minor version downgrades are not supported"
+                #expect(text.joined(separator: " ").contains(refusal))
             }
             #expect(loaded.cluster.members() == running)
             try loaded.edit("", to)
@@ -183,9 +184,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                 LoadedCluster.names(0, 1, 2),
                 ["--heartbeat-interval=500", "--election-timeout=5000"]
             )
-            let begun = try loaded.journal().filter {
-                ($0["step"] as? String)?.hasPrefix("roll out") == true
-            }
+            let begun = try loaded.journal().filter { $0["kind"] as? String == "BeginRollout" }
             #expect(begun.count == 2, "\(begun)")
             try loaded.checkOneAtATime()
         }
@@ -229,13 +228,14 @@ extension LoadedCluster {
         var open: String?
         var count = 0
         for line in try journal() where line["result"] as? String == "done" {
-            let words = (line["step"] as? String ?? "").split(separator: " ").map(String.init)
-            if words.first == "stop", words.contains("rolled") {
-                #expect(open == nil, "\(line)")
-                open = String(words[1].dropLast())
+            let kind = line["kind"] as? String
+            let target = line["target"] as? String
+            if kind == "UpdateMember" {
+                #expect(open == nil && target != nil, "\(line)")
+                open = target
                 count += 1
-            } else if words.first == "keep", words.contains("launched") {
-                #expect(open == words[1], "\(line)")
+            } else if kind == "MarkUpdated" {
+                #expect(open != nil && open == target, "\(line)")
                 open = nil
             }
         }

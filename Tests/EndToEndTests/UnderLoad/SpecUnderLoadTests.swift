@@ -11,7 +11,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             let names = LoadedCluster.names(0, 1, 2)
             let folder = URL(fileURLWithPath: loaded.cluster.spec).deletingLastPathComponent()
             try FileManager.default.removeItem(at: folder)
-            try await loaded.told("OutOfReach", "whether a file declares this cluster")
+            try await loaded.told("OutOfReach", "whether a spec file declares this cluster")
             let before = loaded.cluster.members()
             try loaded.kill("quickstart-2")
             try await loaded.restarted(["quickstart-2"], since: before)

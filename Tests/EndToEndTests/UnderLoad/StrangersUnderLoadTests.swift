@@ -21,13 +21,13 @@ extension EndToEndTests.HealingUnderLoadTests {
             )
             try theirs.start(String(initial.split(separator: "\"")[1]), state: "existing")
             try await theirs.waitUntilServing()
-            try await loaded.told("UnknownMember", "3 of 3 members serve")
+            try await loaded.told("UnknownMember", "3 of 3 members are healthy")
 
             // With it the other one is a quorum, so what was lost is replaced, and no more.
             let process = try loaded.process(of: "quickstart-1")
             try FileManager.default.removeItem(atPath: loaded.data(of: "quickstart-1"))
             kill(process, SIGKILL)
-            try await loaded.told("quickstart-2", "3 of 3 members serve")
+            try await loaded.told("quickstart-2", "3 of 3 members are healthy")
             #expect(try loaded.status()["incarnation"] as? Int == 1)
 
             let list = try await loaded.cluster.etcdctl("member", "list")
@@ -46,7 +46,7 @@ extension EndToEndTests.HealingUnderLoadTests {
         try await LoadedCluster.each(Kind.all, replicas: 1) { loaded in
             let url = "http://127.0.0.1:\(freePorts(1)[0])"
             _ = try await loaded.member("add", "nobody", "--peer-urls=\(url)")
-            try await loaded.told("has never started", url)
+            try await loaded.told("which never started", url)
             try await loaded.progress()
             try await loaded.settle(with: 1)
         }

@@ -57,10 +57,11 @@ extension EndToEndTests {
                 #expect(since == "~ answer\n")
                 for goal in [["--time", times[2]], ["--revision", first], ["--to", third]] {
                     let planned = try await loaded.plan(goal)
-                    #expect(planned.contains("\nReachable:    revision "), "\(planned)")
+                    #expect(planned.contains("\nRestorable:   revision "), "\(planned)")
                     let told =
-                        goal[0] == "--time" ? ["Seen at", "After that"] : ["Written:      between"]
-                    for words in told + ["Made of", "Users, roles"] {
+                        goal[0] == "--time"
+                        ? ["Observed at", "After that"] : ["Written:      between"]
+                    for words in told + ["\nSource:", "Users, roles"] {
                         #expect(planned.contains(words), "\(planned)")
                     }
                 }
@@ -73,7 +74,7 @@ extension EndToEndTests {
                 #expect(planned.output == "~ answer\n- answer-since\n", "\(planned.errors)")
                 #expect(try await loaded.answer() == "3\n")
                 let repaired = try await loaded.repair("ans", to: first)
-                #expect(repaired.output == "put back: 1, removed: 1\n", "\(repaired.errors)")
+                #expect(repaired.output == "restored: 1, deleted: 1\n", "\(repaired.errors)")
                 #expect(try await loaded.answer() == "0\n")
                 if loaded.kind == .ours { try await Self.repairMany(loaded) }
 
@@ -87,7 +88,7 @@ extension EndToEndTests {
                 let status = try #require(try loaded.status()["restore"] as? [String: Any])
                 let reached = try #require(status["revision"] as? Int64)
                 #expect((revisions[2]..<revisions[3]).contains(reached))
-                #expect((status["message"] as? String)?.contains("(there at ") == true)
+                #expect((status["message"] as? String)?.contains("(observed at ") == true)
                 loaded.ledger.forget(reached + 1..<2 * Self.life)
             }
         }
@@ -114,7 +115,7 @@ extension EndToEndTests {
                 try loaded.savedRevision() > full
             }
             let repaired = try await loaded.repair("many/", to: "\(full)")
-            let expected = "put back: 110, removed: 0, left as they are: 1 with a lease\n"
+            let expected = "restored: 110, deleted: 0, skipped: 1 with a lease\n"
             #expect(repaired.output == expected, "\(repaired.errors)")
             let names = try await loaded.cluster.etcdctl("get", "many/", "--prefix", "--keys-only")
             #expect(names.split(whereSeparator: \.isNewline).count == 110)
@@ -205,7 +206,7 @@ extension EndToEndTests {
                 try #require(unsafe truncate(large, 1 << 30) == 0)
                 try await eventually("it is told that there is no room", within: .seconds(120)) {
                     let backup = try loaded.status()["backup"] as? [String: Any]
-                    return "\(backup ?? [:])".contains("no room for more changes")
+                    return "\(backup ?? [:])".contains("waiting for upload is full")
                 }
                 try FileManager.default.removeItem(atPath: large)
                 try FileManager.default.removeItem(atPath: store)

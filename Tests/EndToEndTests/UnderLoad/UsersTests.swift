@@ -26,7 +26,7 @@ extension EndToEndTests {
                 _ = try await loaded.cluster.etcdctl("put", "answer", "after")
                 // Whatever the passwords were then.
                 let drill = try await loaded.verify("latest", "--restore")
-                #expect(drill.output.contains("was restored within"), "\(drill.errors)")
+                #expect(drill.output.contains(" restored in "), "\(drill.errors)")
 
                 // Who starts again has forgotten whom it has let in, and only a user may change who
                 // is a member.
@@ -70,7 +70,7 @@ extension LoadedCluster {
     fileprivate func letOperatorIn() async throws {
         let path = "\(cluster.folder.path)/root"
         let flaws = [
-            (nil, 0o600, "No such file"), ("root", 0o600, "write NAME:PASSWORD"),
+            (nil, 0o600, "No such file"), ("root", 0o600, "the format NAME:PASSWORD"),
             (WriteLedger.root, 0o644, "chmod 600"), ("root:wrong", 0o600, "authentication failed"),
         ]
         for (text, mode, told) in flaws {
