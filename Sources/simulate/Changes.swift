@@ -6,30 +6,30 @@ import Simulator
 struct Changes: ParsableArguments {
     @Option(
         help: """
-            members (whole members), core (bare consensus), or operators (the operator with \
-            simulated members, which no seed chooses by itself).
+            What to simulate: members (full members), core (Raft only) or operators (the operator \
+            with simulated members). By default each seed picks members or core.
             """
     )
     var world: String?
 
-    @Option(help: "How many members the cluster begins with.")
+    @Option(help: "Initial number of members, from 1 to 7.")
     var members: Int?
 
-    @Option(help: "How many clients there are.")
+    @Option(help: "Number of key-value clients.")
     var clients: Int?
 
-    @Option(help: "How many clients watch.")
+    @Option(help: "Number of watch clients.")
     var observers: Int?
 
-    @Option(help: "How many clients hold leases.")
+    @Option(help: "Number of lease clients.")
     var holders: Int?
 
-    @Option(help: "How long faults are injected at most, in milliseconds of the world.")
+    @Option(help: "Maximum duration of fault injection, in simulated milliseconds.")
     var duration: Int?
 
     @Option(
         help: ArgumentHelp(
-            "Leave out a kind of fault: "
+            "Disable a fault type (repeatable): "
                 + Fault.allCases.map(\.rawValue).joined(separator: ", ") + "."
         )
     )
@@ -37,26 +37,27 @@ struct Changes: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Plant a mistake: " + PlantedBugs.all.map(\.name).joined(separator: ", ")
-                + "; in the world of operators: "
+            "Inject a bug to test the checkers: "
+                + PlantedBugs.all.map(\.name).joined(separator: ", ")
+                + "; with --world operators: "
                 + OperatorMistake.allCases.map(\.rawValue).joined(separator: ", ") + "."
         )
     )
     var bug: [String] = []
 
-    @Option(help: "Do not listen to a checker (its name is what a violation begins with).")
+    @Option(help: "Ignore a checker (repeatable). Each violation starts with its checker's name.")
     var ignore: [String] = []
 
     func overrides() throws -> Overrides {
         var overrides = Overrides()
         if let world {
             guard let kind = Options.Kind(rawValue: world) else {
-                throw ValidationError("There is no world \(world); use members, core or operators.")
+                throw ValidationError("unknown world '\(world)'; use members, core or operators")
             }
             overrides.kind = kind
         }
         if let members, !(1...7).contains(members) {
-            throw ValidationError("--members must be 1 to 7.")
+            throw ValidationError("--members must be between 1 and 7")
         }
         overrides.members = members
         overrides.clients = clients
@@ -66,7 +67,7 @@ struct Changes: ParsableArguments {
         overrides.ignored = ignore
         for name in without {
             guard let fault = Fault(rawValue: name) else {
-                throw ValidationError("There is no fault \(name); --help lists them.")
+                throw ValidationError("unknown fault '\(name)'; see --help for the list")
             }
             overrides.without.append(fault)
         }
@@ -76,7 +77,7 @@ struct Changes: ParsableArguments {
                 continue
             }
             guard let planted = PlantedBugs.all.first(where: { $0.name == name }) else {
-                throw ValidationError("There is no planted bug \(name); --help lists them.")
+                throw ValidationError("unknown bug '\(name)'; see --help for the list")
             }
             overrides.bugs.insert(planted.bug)
         }

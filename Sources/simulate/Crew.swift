@@ -52,7 +52,7 @@ struct Crew {
                         try WorkerProcess(first: work.first, count: work.count, overrides)
                     )
                 } catch {
-                    fatalError("cannot start a process to run seeds: \(error)")
+                    fatalError("cannot start a worker process: \(error)")
                 }
             }
             if workers.isEmpty { return }

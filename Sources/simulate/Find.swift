@@ -41,15 +41,15 @@ struct Find {
             "\(original.applied(to: Seed(report.seed)))", "",
         ]
         if overrides != original {
-            lines.append("smaller: " + overrides.arguments.joined(separator: " "))
-            lines.append("         \(violation)")
+            lines.append("shrunk: " + overrides.arguments.joined(separator: " "))
+            lines.append("        \(violation)")
             lines.append("")
         }
         if story.count > Self.linesMax {
-            lines.append("(\(story.count - Self.linesMax) lines before these are left out)")
+            lines.append("(\(story.count - Self.linesMax) earlier trace lines omitted)")
         }
         lines += story.suffix(Self.linesMax)
-        lines += ["", "replay: \(command)", "        add --trace for all that happens", ""]
+        lines += ["", "replay: \(command)", "        add --trace to print every event", ""]
         return lines.joined(separator: "\n")
     }
 }

@@ -9,48 +9,47 @@ import Simulator
 struct Simulate: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate",
-        abstract: "Runs seeded worlds of members and of bare consensus, and checks them.",
+        abstract: "Run deterministic simulations of members, Raft or the operator.",
         discussion: """
-            Each seed decides everything: cluster, workload, network, disks, clocks and faults. \
-            The same seed does the same on every run and machine. Exits with 1 when something \
-            that must always hold was violated. Ctrl-C ends it early, with the summary of the \
-            seeds that were run.
+            The seed determines the cluster, workload, network, disks, clocks and faults, so a \
+            seed replays identically on every machine. Exits with 1 if a checker reports a \
+            violation. Ctrl-C stops early and prints the summary of the completed seeds.
 
             EXAMPLES:
-              simulate --seeds 1000 --jobs 4           seeds 1 to 1000
-              simulate --minutes 30 --first 5000000    as many as there is time for
-              simulate --seed 42                       one seed, with its options
-              simulate --seed 42 --trace               and a line for everything that happens
+              simulate --seeds 1000 --jobs 4           run seeds 1 to 1000
+              simulate --minutes 30 --first 5000000    run seeds for 30 minutes
+              simulate --seed 42                       run one seed and print its options
+              simulate --seed 42 --trace               run one seed and print every event
               simulate --seed 42 --members 3 --without partition --trace
-              simulate --seeds 500 --bug forgetsVote   with a mistake planted: has to be found
+              simulate --seeds 500 --bug forgetsVote   verify that an injected bug is found
             """
     )
 
-    @Option(help: "Run this seed alone.")
+    @Option(help: "Run only this seed.")
     var seed: UInt64?
 
-    @Option(help: "How many seeds to run. (default: 100, or as many as --minutes allows)")
+    @Option(help: "Number of seeds to run. (default: 100, or as many as --minutes allows)")
     var seeds: UInt64?
 
-    @Option(help: "The first seed.")
+    @Option(help: "First seed to run.")
     var first: UInt64 = 1
 
-    @Option(help: "How many processes run seeds at once.")
+    @Option(help: "Number of parallel worker processes.")
     var jobs = 1
 
-    @Option(help: "Stop beginning new seeds after so many minutes.")
+    @Option(help: "Stop starting new seeds after this many minutes.")
     var minutes: Double?
 
-    @Flag(help: "Go on after a violation.")
+    @Flag(help: "Continue after a violation.")
     var keepGoing = false
 
-    @Flag(help: "Report violations as they were found, without looking for smaller runs.")
+    @Flag(help: "Report violations without searching for a smaller run that reproduces them.")
     var noShrink = false
 
-    @Flag(help: "With --seed: print a line for everything that happens.")
+    @Flag(help: "Print every simulated event. Requires --seed.")
     var trace = false
 
-    @Option(name: .shortAndLong, help: "How the summary is printed: table or json.")
+    @Option(name: .shortAndLong, help: "Summary format: table or json.")
     var output = Output.table
 
     enum Output: String, ExpressibleByArgument, CaseIterable {
@@ -60,7 +59,7 @@ struct Simulate: ParsableCommand {
 
     private var json: Bool { output == .json }
 
-    @OptionGroup(title: "What a seed is not to decide")
+    @OptionGroup(title: "Seed overrides")
     var changes: Changes
 
     @OptionGroup(visibility: .hidden)
@@ -74,10 +73,12 @@ struct Simulate: ParsableCommand {
     }
 
     func validate() throws {
-        if jobs < 1 { throw ValidationError("--jobs must be at least 1.") }
-        if trace && seed == nil { throw ValidationError("--trace needs --seed.") }
+        if jobs < 1 { throw ValidationError("--jobs must be at least 1") }
+        if trace && seed == nil { throw ValidationError("--trace requires --seed") }
         if seed != nil && (seeds != nil || minutes != nil) {
-            throw ValidationError("--seed stands alone; for several use --first and --seeds.")
+            throw ValidationError(
+                "--seed cannot be combined with --seeds or --minutes; use --first to run a range"
+            )
         }
     }
 

@@ -57,7 +57,7 @@ struct Summary {
         let speed = Double(virtualMicros) / 1e6 / max(0.001, seconds)
         var lines = [
             "seeds       \(seeds), first \(first)",
-            "time        \(Self.round(virtualHours)) virtual hours in \(Self.round(seconds)) s,"
+            "time        \(Self.round(virtualHours)) virtual hours in \(Self.round(seconds))s,"
                 + " \(Int(speed)) times as fast as real time",
             "operations  \(operations)",
         ]
@@ -67,7 +67,7 @@ struct Summary {
         }
         lines += ["", "faults injected"]
         lines += Self.table(kinds.map { ($0.rawValue, faults[$0]) })
-        lines += ["", "what came about"]
+        lines += ["", "coverage counters"]
         lines += Self.table(chances.map { ($0.rawValue, occasions[$0]) })
         return lines.joined(separator: "\n")
     }

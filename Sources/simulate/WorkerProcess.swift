@@ -86,7 +86,7 @@ final class WorkerProcess {
         let isLate = ContinuousClock.now - lastHeard > Self.patience
         let violation =
             isLate
-            ? Violation("a seed ends", "not within \(Self.patience)")
+            ? Violation("a seed ends", "timed out after \(Self.patience.components.seconds)s")
             : Violation("no invariant breaks", reason)
         defer { left -= min(left, 1) }
         return [
@@ -107,7 +107,8 @@ final class WorkerProcess {
     private var reason: String {
         let lines = String(decoding: complaint, as: UTF8.self).split(separator: "\n")
         let fatal = lines.last { $0.contains("Fatal error") } ?? lines.last
-        return fatal.map(String.init) ?? "the process ended with \(process.terminationStatus)"
+        let how = process.terminationReason == .exit ? "exited with code" : "was killed by signal"
+        return fatal.map(String.init) ?? "the worker process \(how) \(process.terminationStatus)"
     }
 
     func end() {
