@@ -184,20 +184,20 @@ extension Options: CustomStringConvertible {
     /// All of it, for a person who looks into a violation.
     package var description: String {
         if kind == .operators {
-            let active = faults.active.map { "\($0.rawValue) every \(faults[$0] / 1_000) s or so" }
-            return (["world operators: \(operators)", "faults for \(duration) ms"] + active)
+            let active = faults.active.map { "\($0.rawValue) about every \(faults[$0] / 1_000)s" }
+            return (["world operators: \(operators)", "faults for \(duration)ms"] + active)
                 .joined(separator: "\n")
         }
         var lines = [
             "world \(kind.rawValue): \(world.members) members, \(clients) clients on \(keys) keys,"
-                + " \(observers) observers, \(holders) holders of leases",
-            "faults for \(duration) ms, downtime \(downtime) ms, thinking \(thinking) ms",
-            "tick \(world.tick) ms, clocks \(Array(world.clocks.prefix(world.members)))",
-            "sync \(world.syncDelay) ms, inline \(world.inlineWrites)",
+                + " \(observers) observers (watch clients), \(holders) lease holders",
+            "faults for \(duration)ms, downtime \(downtime)ms, think time \(thinking)ms",
+            "tick \(world.tick)ms, clocks \(Array(world.clocks.prefix(world.members)))",
+            "WAL sync \(world.syncDelay)ms, share of inline writes \(world.inlineWrites)",
             "network \(world.network.summary)",
         ]
         for fault in faults.active {
-            lines.append("\(fault.rawValue) every \(faults[fault]) ms or so")
+            lines.append("\(fault.rawValue) about every \(faults[fault])ms")
         }
         lines.append(kind == .members ? world.summary : core.summary)
         return lines.joined(separator: "\n")
@@ -206,7 +206,7 @@ extension Options: CustomStringConvertible {
 
 extension Network.Options {
     fileprivate var summary: String {
-        "\(delay) µs, loss \(loss), duplication \(duplication), late \(lateness),"
+        "delay \(delay)µs, loss \(loss), duplication \(duplication), late \(lateness),"
             + " reorders \(reorders)"
     }
 }
@@ -214,16 +214,17 @@ extension Network.Options {
 extension WorldOptions {
     fileprivate var summary: String {
         let parts = [
-            "backend every \(backendInterval) ms in \(backendDelay) ms",
-            "segments of \(segmentSize) bytes",
-            "log cut every \(snapshotCount) entries leaving \(catchUpEntries)",
-            "\(laggardBytes) bytes for who lags, snapshots in pieces of \(pieceBytes)",
-            "\(entriesPerTurn) entries a turn",
-            "watches up to \(watchBytes) bytes, history by \(watchRows) rows, progress every"
-                + " \(watchReport) ms",
-            "checkpoints of leases " + (checkpointSeconds.map { "every \($0) s" } ?? "off"),
+            "backend commit every \(backendInterval)ms taking \(backendDelay)ms",
+            "WAL segments of \(segmentSize) bytes",
+            "Raft log compacted every \(snapshotCount) entries keeping \(catchUpEntries)",
+            "\(laggardBytes) bytes of log kept for slow followers",
+            "snapshot chunks of \(pieceBytes) bytes",
+            "\(entriesPerTurn) entries per loop iteration",
+            "watch buffer of \(watchBytes) bytes, watch catch-up in batches of \(watchRows) rows",
+            "watch progress every \(watchReport)ms",
+            "lease checkpoints " + (checkpointSeconds.map { "every \($0)s" } ?? "off"),
             "pre-vote \(preVote)",
-            "strict changes \(strictReconfigCheck)",
+            "strict reconfig check \(strictReconfigCheck)",
         ]
         return parts.joined(separator: ", ")
     }

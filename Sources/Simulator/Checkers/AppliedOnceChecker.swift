@@ -24,7 +24,7 @@ struct AppliedOnceChecker {
         if index >= durable { return nil }
         return Violation(
             Self.name,
-            "\(name) starts with a state as of \(index), but \(durable) was durable in its backend"
+            "\(name) started at applied index \(index), but its backend had persisted \(durable)"
         )
     }
 
@@ -34,7 +34,7 @@ struct AppliedOnceChecker {
         let expected = machines[machine].applied + 1
         machines[machine].applied = index
         if index == expected { return nil }
-        return Violation(Self.name, "\(name) applied \(index) when \(expected) was next")
+        return Violation(Self.name, "\(name) applied index \(index), expected \(expected)")
     }
 
     /// A snapshot has taken the place of the state.

@@ -96,7 +96,7 @@ struct Chronicle {
     func check(_ transactions: [[Change]], of name: String) -> Violation? {
         for changes in transactions {
             guard let main = changes.first?.revision.main else {
-                return Violation(Self.name, "\(name) tells of a transaction without changes")
+                return Violation(Self.name, "\(name) reported a transaction without changes")
             }
             let told = rows[position(of: main)...].prefix { $0.revision.main == main }
             let isSame = told.elementsEqual(changes) { row, change in
@@ -104,7 +104,10 @@ struct Chronicle {
                     && row.record == change.record
             }
             if !isSame {
-                return Violation(Self.name, "\(name) tells of others at revision \(main)")
+                return Violation(
+                    Self.name,
+                    "\(name) reported changes at revision \(main) that differ from the log"
+                )
             }
         }
         return nil

@@ -36,7 +36,7 @@ struct CommittedLogChecker {
         guard entry.index <= lastIndex, entry.index > .zero else {
             return Violation(
                 Self.name,
-                "\(machine) applied \(entry.index), the committed log ends at \(lastIndex)"
+                "\(machine) applied index \(entry.index), but the commit index is \(lastIndex)"
             )
         }
         let known = entries[Int(entry.index.rawValue) - 1]
@@ -64,8 +64,8 @@ struct CommittedLogChecker {
         guard end >= last.index else {
             return Violation(
                 Self.name,
-                "\(leader) leads term \(leaderTerm) with a log up to \(end); committed before is"
-                    + " \(last.index)"
+                "\(leader) leads term \(leaderTerm) with a log that ends at \(end), but index"
+                    + " \(last.index) was committed in an earlier term"
             )
         }
         // Nil: compacted away, which only applied entries are.

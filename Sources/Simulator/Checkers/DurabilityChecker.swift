@@ -19,7 +19,7 @@ enum DurabilityChecker {
         if applied <= durable.lastIndex { return nil }
         return Violation(
             name,
-            "\(machine) applied \(applied), its log is durable up to \(durable.lastIndex)"
+            "\(machine) applied index \(applied), but synced its WAL only to \(durable.lastIndex)"
         )
     }
 
@@ -31,7 +31,7 @@ enum DurabilityChecker {
         if index <= durable.lastIndex { return nil }
         return Violation(
             name,
-            "\(machine) commits \(index) to its backend, its log is durable up to"
+            "\(machine) committed index \(index) to its backend, but its WAL is synced only to"
                 + " \(durable.lastIndex)"
         )
     }
@@ -50,7 +50,7 @@ enum DurabilityChecker {
             if isKept { return nil }
             return Violation(
                 name,
-                "\(machine) votes for \(message.to) in term \(message.term); on its disk is"
+                "\(machine) voted for \(message.to) in term \(message.term), but has persisted"
                     + " a vote for \(durable.vote) in term \(durable.term)"
             )
         case .appendResponse where !message.reject:
@@ -61,16 +61,16 @@ enum DurabilityChecker {
             if message.index <= durable.lastIndex, message.term == durable.term { return nil }
             return Violation(
                 name,
-                "\(machine) acknowledges \(message.index) in term \(message.term); on its disk"
-                    + " the log ends at \(durable.lastIndex) and the term is \(durable.term)"
+                "\(machine) acknowledged index \(message.index) in term \(message.term), but has"
+                    + " persisted only index \(durable.lastIndex) and term \(durable.term)"
             )
         case .vote, .append, .heartbeat:
             // Who asks for a term, or leads one, must know after a power loss that it had it.
             if message.term <= durable.term { return nil }
             return Violation(
                 name,
-                "\(machine) sends a \(message.kind) of term \(message.term); on its disk is term"
-                    + " \(durable.term)"
+                "\(machine) sent \(message.kind) in term \(message.term), but has persisted only"
+                    + " term \(durable.term)"
             )
         default:
             return nil

@@ -19,7 +19,7 @@ struct LeaderChecker {
         }
         if other == node { return .known }
         return .violation(
-            Violation(Self.name, "in term \(term) both \(other) and \(node) lead")
+            Violation(Self.name, "both \(other) and \(node) are leader in term \(term)")
         )
     }
 }

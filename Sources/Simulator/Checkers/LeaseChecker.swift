@@ -117,16 +117,20 @@ struct LeaseChecker {
         if step.request.hasLeaseGrant {
             let id = step.request.leaseGrant.id
             guard case .leaseGrant(let response)? = step.outcome.response else {
-                return living.contains(id) ? nil : Violation(Self.wholeName, "\(id) is not granted")
+                return living.contains(id)
+                    ? nil : Violation(Self.wholeName, "grant of new lease \(id) failed")
             }
-            if living.contains(id) { return Violation(Self.wholeName, "\(id) is granted twice") }
+            if living.contains(id) {
+                return Violation(Self.wholeName, "lease \(id) was granted twice")
+            }
             leases[id] = Known(ttl: response.ttl, granted: time)
             living.insert(id, at: living.firstIndex { $0 > id } ?? living.count)
         }
         if step.request.hasPut, step.request.put.lease != 0 {
             let isLiving = living.contains(step.request.put.lease)
             guard isLiving == (step.outcome.error == nil) else {
-                return Violation(Self.wholeName, "a put of lease \(step.request.put.lease)")
+                let what = isLiving ? "failed with live" : "succeeded with missing"
+                return Violation(Self.wholeName, "put \(what) lease \(step.request.put.lease)")
             }
         }
         if step.request.hasLeaseRevoke {
@@ -146,7 +150,8 @@ struct LeaseChecker {
         let id = step.request.leaseRevoke.id
         let isLiving = living.contains(id)
         guard isLiving == (step.outcome.error == nil) else {
-            return Violation(Self.wholeName, "\(id) ends otherwise than it lives")
+            let what = isLiving ? "failed for live" : "succeeded for missing"
+            return Violation(Self.wholeName, "revoke \(what) lease \(id)")
         }
         guard isLiving else { return nil }
         living.removeAll { $0 == id }
@@ -156,7 +161,13 @@ struct LeaseChecker {
         let revisions = step.outcome.changes.map(\.revision.main)
         guard gone == keys(of: id), gone.count == step.outcome.changes.count,
             revisions.allSatisfy({ $0 == revisions[0] })
-        else { return Violation(Self.wholeName, "\(id) ends with \(gone.count) of its keys") }
+        else {
+            return Violation(
+                Self.wholeName,
+                "revoking lease \(id) did not delete exactly its keys in one revision"
+                    + " (\(gone.count) deleted)"
+            )
+        }
         let index = Int(entry.index.rawValue)
         let origins = index < appended.count ? appended[index] : []
         let origin = origins.first { $0.server.term == entry.term }
@@ -164,7 +175,10 @@ struct LeaseChecker {
             promotions.first { $0.server == origin.server }
         }
         guard isClients || promotion != nil else {
-            return Violation(Self.earlyName, "\(id) was ended by nobody who decides about leases")
+            return Violation(
+                Self.earlyName,
+                "lease \(id) was expired by a member that was not the primary lessor"
+            )
         }
         leases[id]?.end = End(
             by: isClients ? nil : origin?.server,
@@ -198,7 +212,10 @@ struct LeaseChecker {
         fastestClock: Int
     ) -> Violation? {
         guard let known = leases[id], known.ttl == ttl else {
-            return Violation(Self.foundName, "\(id) is said to be granted for \(ttl) s")
+            return Violation(
+                Self.foundName,
+                "grant of lease \(id) returned TTL \(ttl)s, which does not match the log"
+            )
         }
         return add(Promise(sent: sent, ttl: ttl), to: id, fastestClock)
     }
@@ -215,7 +232,10 @@ struct LeaseChecker {
         ignorance: Int
     ) -> Violation? {
         guard let known = leases[id], known.ttl == ttl else {
-            return Violation(Self.foundName, "\(id) is said to be renewed for \(ttl) s")
+            return Violation(
+                Self.foundName,
+                "renewal of lease \(id) returned TTL \(ttl)s, which does not match the log"
+            )
         }
         if isReplaced(server) {
             staleRenewals += 1
@@ -223,12 +243,15 @@ struct LeaseChecker {
             if let successor, time > successor.at + ignorance {
                 return Violation(
                     Self.replacedName,
-                    "\(id) is renewed at \(time) µs by machine n\(server.machine + 1) of term"
-                        + " \(server.term), which was replaced at \(successor.at)"
+                    "lease \(id) was renewed at \(time)µs by n\(server.machine + 1), the leader of"
+                        + " term \(server.term), which was replaced at \(successor.at)µs"
                 )
             }
         } else if let end = known.end, end.applied < sent {
-            return Violation(Self.foundName, "\(id) is renewed after its end")
+            return Violation(
+                Self.foundName,
+                "lease \(id) was renewed after it expired or was revoked"
+            )
         }
         return add(Promise(sent: sent, ttl: ttl, renewal: (server, time)), to: id, fastestClock)
     }
@@ -237,7 +260,7 @@ struct LeaseChecker {
     func notFound(_ id: Int64, sent: Int, by server: Server) -> Violation? {
         guard let known = leases[id], known.granted < sent, known.end == nil, !isReplaced(server)
         else { return nil }
-        return Violation(Self.foundName, "\(id) is not found and lives")
+        return Violation(Self.foundName, "live lease \(id) was reported as not found")
     }
 
     /// A member has said how many seconds a lease has left, of how many.
@@ -249,10 +272,16 @@ struct LeaseChecker {
         by server: Server
     ) -> Violation? {
         guard let known = leases[id], known.ttl == ttl, left >= 0 else {
-            return Violation(Self.foundName, "\(id) is said to have \(left) s of \(ttl)")
+            return Violation(
+                Self.foundName,
+                "lease \(id) was reported with \(left)s left of TTL \(ttl)s, contrary to the log"
+            )
         }
         if !isReplaced(server), let end = known.end, end.applied < sent {
-            return Violation(Self.foundName, "\(id) is said to have \(left) s left after its end")
+            return Violation(
+                Self.foundName,
+                "lease \(id) was reported with \(left)s left after it expired or was revoked"
+            )
         }
         return nil
     }
@@ -286,9 +315,9 @@ struct LeaseChecker {
         if end.decided >= kept { return nil }
         return Violation(
             Self.earlyName,
-            "\(id) was promised \(promise.ttl) s at \(promise.sent) µs, and machine"
-                + " n\(leader.machine + 1) of term \(leader.term), promoted at \(end.promoted),"
-                + " ended it at \(end.decided), \(kept - end.decided) µs early"
+            "lease \(id) got a TTL of \(promise.ttl)s at \(promise.sent)µs, but"
+                + " n\(leader.machine + 1), leader of term \(leader.term) since \(end.promoted)µs,"
+                + " expired it at \(end.decided)µs, \(kept - end.decided)µs early"
         )
     }
 
@@ -303,7 +332,7 @@ struct LeaseChecker {
             digest.add(lease.id.rawValue, lease.grantedTTL, lease.sortedKeys)
         }
         if digest.value == digests[index] { return nil }
-        return Violation(Self.equalName, "\(name) has others at index \(index)")
+        return Violation(Self.equalName, "\(name)'s leases differ from the log at index \(index)")
     }
 
     private var digest: UInt64 {

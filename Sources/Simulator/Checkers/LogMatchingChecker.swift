@@ -39,9 +39,9 @@ struct LogMatchingChecker {
             contents[place] = Content(entry: entry, previousTerm: previous)
             return nil
         }
-        let before = "\(machine) writes entry \(entry.index) of term \(entry.term)"
+        let before = "\(machine) wrote entry \(entry.index) of term \(entry.term)"
         if known.entry != entry {
-            return Violation(Self.name, before + ", which is another one elsewhere")
+            return Violation(Self.name, before + ", which differs from another member's")
         }
         guard let previous, let other = known.previousTerm else {
             if known.previousTerm == nil {
@@ -52,7 +52,7 @@ struct LogMatchingChecker {
         if previous == other { return nil }
         return Violation(
             Self.name,
-            before + " behind one of term \(previous); elsewhere it is behind one of term \(other)"
+            before + " after an entry of term \(previous); in another log it follows term \(other)"
         )
     }
 }

@@ -20,7 +20,7 @@ enum QuorumChecker {
         if let entryTerm, entryTerm != term {
             return Violation(
                 name,
-                "\(leader) leads term \(term) and commits \(index) of term \(entryTerm)"
+                "\(leader) leads term \(term) and committed index \(index) of term \(entryTerm)"
             )
         }
         for half in [configuration.voters.incoming, configuration.voters.outgoing]
@@ -29,7 +29,7 @@ enum QuorumChecker {
             if holders.count <= half.ids.count / 2 {
                 return Violation(
                     name,
-                    "\(leader) commits \(index) in term \(term) under \(configuration);"
+                    "\(leader) committed index \(index) in term \(term) under \(configuration);"
                         + " of \(half) only \(holders.map(\.description)) have it on disk"
                 )
             }

@@ -20,7 +20,7 @@ struct RevisionChecker {
         if isChange ? revision <= floor : revision < floor {
             return Violation(
                 Self.name,
-                (isChange ? "a change got" : "stale read: at")
+                (isChange ? "a write got" : "stale read: at")
                     + " revision \(revision), after \(floor) was seen"
             )
         }

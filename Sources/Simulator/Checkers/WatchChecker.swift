@@ -29,7 +29,7 @@ struct WatchChecker {
     /// A member has begun to serve it, at this revision.
     mutating func created(at revision: Int64, _ chronicle: Chronicle) -> Violation? {
         if revision > chronicle.revision {
-            return violation("is begun at revision \(revision), which nothing has made")
+            return violation("was created at revision \(revision), which does not exist yet")
         }
         isBegun = true
         if position == 0 { position = revision + 1 }
@@ -41,7 +41,8 @@ struct WatchChecker {
     mutating func compacted(at revision: Int64, _ chronicle: Chronicle) -> Violation? {
         guard position < revision, revision <= chronicle.compacted else {
             return violation(
-                "is compacted at \(revision); the log is compacted at \(chronicle.compacted)"
+                "was wrongly canceled as compacted at \(revision)"
+                    + " (last compaction in the log: \(chronicle.compacted))"
             )
         }
         position = revision
@@ -52,10 +53,10 @@ struct WatchChecker {
     /// All up to this revision is said to have been told.
     mutating func progressed(to revision: Int64, _ chronicle: Chronicle) -> Violation? {
         guard revision <= chronicle.revision else {
-            return violation("has come to \(revision), which nothing has made")
+            return violation("received progress for revision \(revision), which does not exist yet")
         }
         guard revision >= position - 1 else {
-            return violation("has come to \(revision) only")
+            return violation("received progress for stale revision \(revision)")
         }
         defer { position = max(position, revision + 1) }
         return passOver(before: Revision(main: revision + 1), chronicle)
@@ -69,7 +70,9 @@ struct WatchChecker {
     ) -> Violation? {
         guard let last = events.last?.revision.main, last <= header, header <= chronicle.revision
         else {
-            return violation("is told of \(events.count) events under revision \(header)")
+            return violation(
+                "received \(events.count) events that do not fit header revision \(header)"
+            )
         }
         for event in events {
             if let found = take(event, chronicle) { return found }
@@ -82,7 +85,7 @@ struct WatchChecker {
     /// Nothing more is to come.
     mutating func checkEnd(_ chronicle: Chronicle) -> Violation? {
         isComplete(chronicle)
-            ? nil : Violation(Self.endName, "\(self) was not told of \(text(of: row, chronicle))")
+            ? nil : Violation(Self.endName, "\(self) missed \(text(of: row, chronicle))")
     }
 
     mutating func isComplete(_ chronicle: Chronicle) -> Bool {
@@ -96,7 +99,7 @@ struct WatchChecker {
         if let found = passOver(before: event.revision, chronicle) { return found }
         guard row < chronicle.rows.count, chronicle.rows[row].revision == event.revision,
             wants(chronicle.rows[row])
-        else { return violation("is told of \(event.revision), which is not the next") }
+        else { return violation("received an unexpected event at \(event.revision)") }
         let expected = chronicle.rows[row]
         let told = Record(event.keyValue)
         let isRight =
@@ -105,7 +108,7 @@ struct WatchChecker {
                 && told?.modRevision == expected.revision.main && told?.createRevision == 0
                 && told?.value.isEmpty == true
             : !event.isDeletion && event.keyValue == expected.record
-        guard isRight else { return violation("is told a wrong event at \(event.revision)") }
+        guard isRight else { return violation("received a wrong event at \(event.revision)") }
         row += 1
         return checkPrevious(event, expected, chronicle)
     }
@@ -123,11 +126,11 @@ struct WatchChecker {
         let known = before.flatMap { $0.isTombstone ? nil : $0.record }
         guard options.contains(.previous), let known else {
             return event.previous == nil
-                ? nil : violation("is told of a former version at \(event.revision)")
+                ? nil : violation("received an unexpected prev_kv at \(event.revision)")
         }
         if event.previous == known { return nil }
         if event.previous == nil, expected.revision.main - 1 < chronicle.compacted { return nil }
-        return violation("is not told the former version at \(event.revision)")
+        return violation("received a wrong or missing prev_kv at \(event.revision)")
     }
 
     /// Leaves out changes that do not concern it; one that does has been withheld.
@@ -135,7 +138,7 @@ struct WatchChecker {
     {
         while row < chronicle.rows.count, chronicle.rows[row].revision < revision {
             if wants(chronicle.rows[row]) {
-                return violation("was not told of \(text(of: row, chronicle))")
+                return violation("missed \(text(of: row, chronicle))")
             }
             row += 1
         }
@@ -159,5 +162,5 @@ struct WatchChecker {
 }
 
 extension WatchChecker: CustomStringConvertible {
-    var description: String { "\(owner), which knows all before revision \(position)," }
+    var description: String { "\(owner) (next revision \(position))" }
 }

@@ -41,11 +41,12 @@ package struct CoreOptions: Sendable {
     var summary: String {
         let parts = [
             asyncStorage ? "asynchronous storage" : "synchronous storage",
-            "pre-vote \(preVote)", "check-quorum \(checkQuorum)", "leases \(leaseBasedReads)",
+            "pre-vote \(preVote)", "check-quorum \(checkQuorum)",
+            "lease-based reads \(leaseBasedReads)",
             "forwarding \(forwardsProposals)", "step-down on removal \(stepsDownOnRemoval)",
             "messages of \(maxSizePerMessage) bytes, \(maxInflightMessages) in flight",
-            "applying \(maxApplyingSize) bytes in \(applyDelay) ms",
-            "\(spares) spare machines", "\(entriesKept) entries kept behind a snapshot",
+            "applying \(maxApplyingSize) bytes in \(applyDelay)ms",
+            "\(spares) spare machines", "\(entriesKept) entries kept after a snapshot",
         ]
         return parts.joined(separator: ", ")
     }

@@ -27,7 +27,7 @@ final class CoreSimulation {
         for index in world.machines.indices { world.restart(index) }
         for _ in 0..<options.clients { ask() }
         saboteur.start()
-        phase("faults for \(options.duration) ms")
+        phase("faults for \(options.duration)ms")
         _ = world.stage.run(atMost: options.duration * 1_000) { isViolated }
         saboteur.stop()
         if !isViolated { checkLiveness() }
@@ -69,7 +69,7 @@ final class CoreSimulation {
 
     private func checkLiveness() {
         let core = chooseCore()
-        phase("faults end for \(core.map { world.machines[$0].name }.joined(separator: " "))")
+        phase("faults stop for \(core.map { world.machines[$0].name }.joined(separator: " "))")
         world.stage.network.calm()
         world.stage.network.joinAll()
         for index in world.machines.indices {
@@ -81,7 +81,10 @@ final class CoreSimulation {
                 && world.committed.lastIndex >= start + 3
         }
         if !isAlive, !isViolated, isProgressPromised {
-            world.stage.report("progress after the faults", "not within \(patience) ms")
+            world.stage.report(
+                "progress after the faults",
+                "no commit progress within \(patience)ms"
+            )
         }
     }
 
@@ -157,13 +160,13 @@ final class CoreSimulation {
     }
 
     private func checkConvergence() {
-        phase("everything heals")
+        phase("all faults are healed")
         isStopped = true
         world.stage.network.joinAll()
         for index in world.machines.indices { heal(index) }
         let isQuiet = progresses { [unowned self] in isConverged }
         if !isQuiet, !isViolated, isProgressPromised {
-            world.stage.report("convergence", "not within \(patience) ms")
+            world.stage.report("convergence", "nodes did not converge within \(patience)ms")
         }
     }
 

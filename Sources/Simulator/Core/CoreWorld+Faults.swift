@@ -44,7 +44,7 @@ extension CoreWorld: Sabotaged {
     private func transfer(_ generator: inout Generator) -> Bool {
         let to = machines[generator.below(machines.count)].id
         guard let leader else { return false }
-        stage.note(.fault, leader, 22, to.rawValue) { "is to hand over leadership to n\(to)" }
+        stage.note(.fault, leader, 22, to.rawValue) { "is asked to transfer leadership to n\(to)" }
         update(leader) { $0.transferLeadership(to: to) }
         return true
     }
@@ -54,7 +54,7 @@ extension CoreWorld: Sabotaged {
         guard let node = machines[index].node, node.basicStatus.role == .follower else {
             return false
         }
-        stage.note(.fault, index, 24) { "is to forget its leader" }
+        stage.note(.fault, index, 24) { "is asked to forget its leader" }
         update(index) { $0.forgetLeader() }
         return true
     }
@@ -99,7 +99,7 @@ extension CoreWorld: Sabotaged {
         guard !changes.isEmpty else { return false }
         stage.note(.fault, leader, 26, UInt64(changes.count)) {
             let parts = changes.map { "\($0.kind) n\($0.node)" }
-            return "is to change the group (\(transition)): " + parts.joined(separator: ", ")
+            return "proposes a conf change (\(transition)): " + parts.joined(separator: ", ")
         }
         propose(ConfChangeV2(transition: transition, changes: changes), on: leader)
         return true
@@ -110,7 +110,7 @@ extension CoreWorld: Sabotaged {
         guard let configuration = machines[leader].node?.status.configuration,
             configuration.voters.isJoint, !configuration.autoLeave
         else { return false }
-        stage.note(.fault, leader, 27) { "is to leave the joint configuration" }
+        stage.note(.fault, leader, 27) { "proposes leaving the joint configuration" }
         propose(ConfChangeV2(), on: leader)
         return true
     }

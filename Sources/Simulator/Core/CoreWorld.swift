@@ -99,7 +99,7 @@ extension CoreWorld {
         }
         stage.count(.start)
         stage.note(.start, index, snapshot.index.rawValue, machine.store.lastIndex.rawValue) {
-            "starts, applied \(snapshot.index), log to \(machine.store.lastIndex)"
+            "starts, applied index \(snapshot.index), last index \(machine.store.lastIndex)"
         }
         stage.report(appliedOnce.started(index, machine.name, at: machine.applied))
         checkGroup(index)
@@ -121,7 +121,7 @@ extension CoreWorld {
         for write in machine.appends.prefix(survivors) { persist(write, index) }
         machine.appends = []
         stage.note(.end, index, UInt64(survivors)) {
-            "ends, \(survivors) of its unsynced writes survive"
+            "crashes, \(survivors) of its unsynced writes survive"
         }
     }
 
@@ -269,7 +269,7 @@ extension CoreWorld {
             stage.report(matching.note(message.entries, after: previous, by: machine.name))
         }
         stage.note(.sync, index, machine.store.lastIndex.rawValue, message.term.rawValue) {
-            "has its log on disk to \(machine.store.lastIndex)"
+            "persisted its log up to index \(machine.store.lastIndex)"
         }
     }
 
@@ -281,7 +281,7 @@ extension CoreWorld {
         guard position >= chains.count || chains[position] != chain else { return }
         stage.report(
             AppliedStateChecker.name,
-            "\(machines[index].name) installs a snapshot at \(snapshot.index) of another state"
+            "\(machines[index].name) installed a snapshot with a wrong state at \(snapshot.index)"
         )
     }
 
@@ -340,7 +340,7 @@ extension CoreWorld {
         } else if position > chains.count || chains[position] != machine.chain {
             stage.report(
                 AppliedStateChecker.name,
-                "at index \(entry.index) \(machine.name) has another state than others"
+                "at index \(entry.index) the state of \(machine.name) differs from other nodes"
             )
         }
         checkGroup(index)
@@ -354,7 +354,7 @@ extension CoreWorld {
         if machine.confState == confStates[position] { return }
         stage.report(
             "equal membership",
-            "at index \(position) \(machine.name) has \(machine.confState), others"
+            "at index \(position) \(machine.name) has \(machine.confState), others had"
                 + " \(confStates[position])"
         )
     }
@@ -445,7 +445,8 @@ extension CoreWorld {
         if options.core.leaseBasedReads || state.index >= floor { return }
         stage.report(
             RevisionChecker.name,
-            "stale read: \(machines[index].name) may read at \(state.index), \(floor) was applied"
+            "stale read: \(machines[index].name) got read index \(state.index)"
+                + " after index \(floor) was applied"
         )
     }
 }

@@ -99,7 +99,7 @@ package enum LinearizabilityChecker {
         if let misfit = operations.first(where: {
             $0.response != nil && $0.response?.isChange(by: $0.request) == nil
         }) {
-            return .violation(Violation(name, "\(misfit)\nthis answer does not fit the request"))
+            return .violation(Violation(name, "\(misfit)\nthis response does not fit the request"))
         }
         // Each step may remember one set of operations: half a gigabyte of them at most.
         let bytes = operations.count / 8 + 256
@@ -113,8 +113,8 @@ package enum LinearizabilityChecker {
             return .violation(Violation(name, text(operations, longest, blocked, place)))
         case .undecided(let longest):
             return .undecided(
-                "by search: \(longest.count) of \(operations.count) operations\(place) were put "
-                    + "in order when the steps ran out"
+                "by search: \(longest.count) of \(operations.count) operations\(place) were "
+                    + "ordered when the step limit was reached"
             )
         }
     }
@@ -129,7 +129,7 @@ package enum LinearizabilityChecker {
         if longest.count > 8 { lines.append("...") }
         for number in longest.suffix(8) { lines.append("\(operations[number])") }
         if let blocked {
-            lines.append("then this one must have taken effect, and its answer does not fit:")
+            lines.append("this operation must take effect next, but its response does not fit:")
             lines.append("\(operations[blocked])")
         }
         return lines.joined(separator: "\n")

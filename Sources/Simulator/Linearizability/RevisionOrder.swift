@@ -104,7 +104,9 @@ struct RevisionOrder {
         while position < timeline.order.count {
             let number = timeline.order[position]
             let operation = operations[number]
-            guard let told = operation.response else { fatalError("an unknown answer in order") }
+            guard let told = operation.response else {
+                fatalError("an ordered operation has no response")
+            }
             let isNext = told.revision == store.revision + 1 && timeline.isChange[number]
             guard told.revision == store.revision || isNext else { return nil }
             steps -= 1
@@ -201,26 +203,26 @@ extension RevisionOrder {
     ) -> String {
         var lines = [
             "\(operation)",
-            "but at this point the answer must be \(expected), because of:",
+            "but at this point the response must be \(expected), because of:",
         ]
         let shown = told.result.rows.map(\.modRevision) + expected.result.rows.map(\.modRevision)
         let keys = operation.request.ranges
         let present = store.rows.filter { row in keys.contains { $0.contains(row.key) } }
         let revisions = Set(shown + present.map(\.modRevision)).sorted().suffix(6)
         for revision in revisions { lines.append("revision \(revision): \(change(at: revision))") }
-        if present.isEmpty { lines.append("no such key exists then") }
+        if present.isEmpty { lines.append("no such key exists at this point") }
         return lines.joined(separator: "\n")
     }
 
     private func unfilled(_ revision: Int64, tried: [Int]) -> String {
-        var lines = ["no operation can have made revision \(revision)"]
-        for row in evidence.rows(at: revision).prefix(3) { lines.append("which shows in \(row)") }
+        var lines = ["no operation can have created revision \(revision)"]
+        for row in evidence.rows(at: revision).prefix(3) { lines.append("observed in \(row)") }
         if revision > 1 { lines.append("before it: \(change(at: revision - 1))") }
         if position < timeline.order.count {
             lines.append("after it: \(operations[timeline.order[position]])")
         }
         for number in tried.suffix(3) {
-            lines.append("counted before: \(operations[number])")
+            lines.append("already used for an earlier revision: \(operations[number])")
         }
         return lines.joined(separator: "\n")
     }

@@ -29,16 +29,16 @@ struct RevisionTimeline {
         for (number, operation) in operations.enumerated() {
             guard let response = operation.response else { continue }
             guard let changes = response.isChange(by: operation.request) else {
-                throw Contradiction(text: "\(operation)\nthis answer does not fit the request")
+                throw Contradiction(text: "\(operation)\nthis response does not fit the request")
             }
             guard response.revision >= (changes ? 2 : 1) else {
-                throw Contradiction(text: "\(operation)\nno store is at this revision")
+                throw Contradiction(text: "\(operation)\nthis revision is impossible")
             }
             if changes {
                 isChange[number] = true
                 if let other = change.updateValue(number, forKey: response.revision) {
                     throw Contradiction(
-                        text: "\(operations[other])\n\(operation)\ntwo changes have one revision"
+                        text: "\(operations[other])\n\(operation)\ntwo writes share a revision"
                     )
                 }
             }
@@ -87,8 +87,7 @@ struct RevisionTimeline {
         while change[revision] != nil { revision += 1 }
         return """
             \(gapCount) revisions up to \(last) were made by no known operation, the first of them \
-            \(revision); of unknown outcome are only \(unknownCount) operations that may change \
-            something
+            \(revision); only \(unknownCount) writes have an unknown outcome
             """
     }
 }

@@ -97,8 +97,8 @@ final class Administrator {
     private func end(_ result: Swift.Result<Void, EtcdError>, _ change: Occasion) {
         world.stage.note(.fault, -1, 33) {
             switch result {
-            case .success: "the change of members is done"
-            case .failure(let error): "the change of members: \(error)"
+            case .success: "membership change succeeded"
+            case .failure(let error): "membership change failed: \(error)"
             }
         }
         if case .success = result {

@@ -12,7 +12,7 @@ struct UnnoticedDamage: Error, CustomStringConvertible {
     let durable: DurableState
 
     var description: String {
-        "its damaged log was opened as \(found), and was synced as \(durable)"
+        "its corrupted WAL was opened as \(found), but was synced as \(durable)"
     }
 }
 

@@ -17,7 +17,7 @@ final class MemberSimulation {
         do {
             world = try World(seed, options.world, trace: trace)
         } catch {
-            fatalError("the world cannot begin: \(error)")
+            fatalError("cannot create the simulated cluster: \(error)")
         }
         world.stage.ignored = options.ignored
         saboteur = Saboteur(world, options.faults, downtime: options.downtime)
@@ -35,7 +35,7 @@ final class MemberSimulation {
         for index in world.machines.indices { world.restart(index) }
         workload.start()
         saboteur.start()
-        phase("faults for \(options.duration) ms")
+        phase("faults for \(options.duration)ms")
         _ = world.run(atMost: options.duration) { isViolated }
         if !isViolated { checkLiveness() }
         if !isViolated { checkConvergence() }
@@ -60,7 +60,7 @@ final class MemberSimulation {
         saboteur.stop()
         world.ambush = nil
         let core = chooseCore()
-        phase("faults end for \(core.map { world.machines[$0].name }.joined(separator: " "))")
+        phase("faults stop for \(core.map { world.machines[$0].name }.joined(separator: " "))")
         world.stage.network.calm()
         world.healNetwork()
         for index in world.machines.indices {
@@ -79,7 +79,10 @@ final class MemberSimulation {
             return false
         }
         if !isAlive {
-            world.stage.report("progress after the faults", "no write within \(patience) ms")
+            world.stage.report(
+                "progress after the faults",
+                "no write succeeded within \(patience)ms"
+            )
         }
     }
 
@@ -126,7 +129,7 @@ final class MemberSimulation {
 
     /// Nobody renews any lease: each must end in time, on every member.
     private func checkLeases() {
-        phase("leases end")
+        phase("waiting for leases to expire")
         let quiet = world.stage.now
         let bound = world.leaseBound(ttl: Holder.longestTTL)
         while let first = world.leases.living.first {
@@ -135,7 +138,7 @@ final class MemberSimulation {
             guard world.now < end else {
                 return world.stage.report(
                     LeaseChecker.lateName,
-                    "\(first) was not ended \(bound) ms after \(start) µs"
+                    "lease \(first) did not expire within \(bound)ms after \(start)µs"
                 )
             }
             world.run(atMost: end - world.now) { world.leases.living.isEmpty || isViolated }
@@ -143,24 +146,30 @@ final class MemberSimulation {
         }
         if world.isAlike { return }
         if !world.converges(within: patience), !isViolated {
-            world.stage.report("convergence", "not again after leases: \(world.summary)")
+            world.stage.report(
+                "convergence",
+                "members did not converge after the leases expired: \(world.summary)"
+            )
         }
     }
 
     /// Who watches is told everything in the end.
     private func checkWatches() {
-        phase("observers hear the rest")
+        phase("waiting for watches to catch up")
         let hasAll = world.run(atMost: 20_000) { workload.haveObserversSeenAll || isViolated }
         if !hasAll { world.stage.report(workload.checkObservers()) }
     }
 
     private func checkConvergence() {
-        phase("everything heals")
+        phase("all faults are healed")
         workload.stop()
         for index in world.machines.indices { heal(index) }
         let isQuiet = world.converges(within: patience)
         if !isQuiet, !isViolated {
-            world.stage.report("convergence", "not within \(patience) ms: \(world.summary)")
+            world.stage.report(
+                "convergence",
+                "members did not converge within \(patience)ms: \(world.summary)"
+            )
         }
         if !isViolated { checkLeases() }
         if !isViolated { checkWatches() }

@@ -206,10 +206,10 @@ final class Observer {
         let chronicle = world.chronicle
         switch reply.content {
         case .created: created(reply)
-        case .refused(let reason): wrong("is refused: \(reason)")
+        case .refused(let reason): wrong("was rejected: \(reason)")
         case .canceled:
             if known.removeValue(forKey: reply.watch)?.isOver != true {
-                wrong("is canceled without being asked to")
+                wrong("was canceled without a cancel request")
             }
         case .compacted(let revision):
             guard let subject = subject(reply) else { return }
@@ -232,7 +232,9 @@ final class Observer {
     }
 
     private func created(_ reply: WatchReply) {
-        guard !asked.isEmpty, known[reply.watch] == nil else { return wrong("begins by itself") }
+        guard !asked.isEmpty, known[reply.watch] == nil else {
+            return wrong("was created without a request")
+        }
         let subject = asked.removeFirst()
         world.stage.count(subject.checker.isBegun ? .watchResumed : .watchBegun)
         world.report(subject.checker.created(at: reply.revision, world.chronicle))
@@ -242,7 +244,7 @@ final class Observer {
     /// The watch that a reply is about.
     private func subject(_ reply: WatchReply) -> Subject? {
         guard let subject = known[reply.watch] else {
-            wrong("is told of something before it was begun, or after its end")
+            wrong("received a response before it was created or after it was canceled")
             return nil
         }
         return subject
@@ -275,6 +277,6 @@ final class Observer {
         for subject in subjects {
             if let found = subject.checker.checkEnd(world.chronicle) { return found }
         }
-        return Violation(WatchChecker.endName, "a watch of observer \(id) was never begun")
+        return Violation(WatchChecker.endName, "a watch of observer \(id) was never created")
     }
 }

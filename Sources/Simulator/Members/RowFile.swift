@@ -41,7 +41,7 @@ package final class RowFile: Backend, @unchecked Sendable {  // because a world 
                 kind: .corrupted,
                 operation: "open",
                 path: directory,
-                detail: "rows \(newest) were given up"
+                detail: "the rows of commit \(newest) were already discarded"
             )
         }
     }
@@ -70,7 +70,7 @@ package final class RowFile: Backend, @unchecked Sendable {  // because a world 
                 kind: archive.failures.removeFirst(),
                 operation: "commit",
                 path: file.path,
-                detail: "the failure asked for"
+                detail: "injected failure"
             )
         }
         try rows.commit(batch)

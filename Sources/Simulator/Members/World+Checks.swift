@@ -129,12 +129,12 @@ extension World {
     var summary: String {
         let parts = machines.map { machine in
             guard let member = machine.member else {
-                return machine.name + (machine.isGone ? " is gone" : " is down")
+                return machine.name + (machine.isGone ? " is permanently down" : " is down")
             }
             return "\(machine.name) follows \(member.leader) in term \(member.term), applied"
                 + " \(member.appliedIndex) of \(member.committedIndex)"
         }
-        return parts.joined(separator: "; ") + "; \(history.pending) requests open"
+        return parts.joined(separator: "; ") + "; \(history.pending) requests pending"
     }
 
     private func compareMembers(_ leader: Int) {
@@ -148,7 +148,7 @@ extension World {
             if member.membership != reference.membership {
                 stage.report(
                     MembershipChecker.name,
-                    "\(name) has \(member.membership), the leader \(reference.membership)"
+                    "\(name) has \(member.membership), the leader has \(reference.membership)"
                 )
             }
         }

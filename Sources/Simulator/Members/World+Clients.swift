@@ -67,7 +67,7 @@ extension World {
             at: stage.now,
             finish: finish
         )
-        stage.note(.ask, index, UInt64(token)) { "client \(client) asks \(request.summary)" }
+        stage.note(.ask, index, UInt64(token)) { "client \(client) requests \(request.summary)" }
         if stage.isPaused(index) {
             // It waits in a socket.
             stage.plan(for: index, in: 0) { [unowned self] in
@@ -172,13 +172,16 @@ extension World {
         switch result {
         case .success(let response?):
             stage.note(.answer, index, UInt64(token), UInt64(bitPattern: response.revision)) {
-                "answers \(response)"
+                "responds \(response)"
             }
             report(history.answer(token, response, at: stage.now))
         case .success(nil):
-            stage.report("answers fit their requests", "operation \(token)")
+            stage.report(
+                "answers fit their requests",
+                "operation \(token) got a response of the wrong type"
+            )
         case .failure(let error):
-            stage.note(.answer, index, UInt64(token), 0, 1) { "fails: \(error)" }
+            stage.note(.answer, index, UInt64(token), 0, 1) { "responds with error: \(error)" }
             history.fail(token, error)
         }
     }

@@ -41,7 +41,7 @@ extension World: Sabotaged {
         default: return false
         }
         stage.note(.fault, index, 20, UInt64(fault.position), UInt64(count)) {
-            "will have a \(fault.rawValue) soon"
+            "has fault \(fault.rawValue) armed"
         }
         return true
     }
@@ -82,7 +82,7 @@ extension World: Sabotaged {
         let to = generator.below(machines.count)
         guard let leader, leader != to, let member = machines[leader].member else { return false }
         stage.note(.fault, leader, 22, UInt64(to)) {
-            "is to hand over leadership to \(machines[to].name)"
+            "is asked to transfer leadership to \(machines[to].name)"
         }
         member.transferLeadership(to: machines[to].id)
         wake(leader)
@@ -95,7 +95,9 @@ extension World: Sabotaged {
         guard let member = machines[index].member else { return false }
         let revision = member.keyspace.revision - back
         guard revision > max(1, member.keyspace.compactRevision) else { return false }
-        stage.note(.fault, index, 23, UInt64(revision)) { "is to compact revision \(revision)" }
+        stage.note(.fault, index, 23, UInt64(revision)) {
+            "is asked to compact revision \(revision)"
+        }
         var request = InternalRaftRequest()
         request.compaction.revision = revision
         member.propose(request) { _ in }

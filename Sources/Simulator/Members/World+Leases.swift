@@ -212,7 +212,7 @@ extension World {
     ) {
         let server = LeaseChecker.Server(machine: index, term: member.term)
         stage.note(.lease, index, UInt64(bitPattern: question.id), 2) {
-            "says that lease \(question.id) has \(info.remainingTTL) s left"
+            "reports that lease \(question.id) has \(info.remainingTTL)s left"
         }
         stage.plan(in: 0) { [unowned self] in
             report(

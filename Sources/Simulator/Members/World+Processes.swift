@@ -18,7 +18,7 @@ extension World {
         chronicle.follow(member.keyspace.leaseRules)
         stage.count(.start)
         stage.note(.start, index, member.appliedIndex.rawValue) {
-            "starts, applied \(member.appliedIndex), log to \(machine.durable.lastIndex)"
+            "starts, applied index \(member.appliedIndex), last index \(machine.durable.lastIndex)"
         }
         report(appliedOnce.started(index, machine.name, at: member.appliedIndex))
         appliedOnce.persisted(index, upTo: member.appliedIndex)
@@ -54,14 +54,14 @@ extension World {
         do {
             try start(index, isReopening: isReopening)
         } catch StartError.log(.disk), StartError.disk, is DiskError {
-            endProcess(index, "its disk fails at start")
+            endProcess(index, "disk error during startup")
         } catch StartError.backend(let error) where error.kind != .corrupted {
-            endProcess(index, "its backend fails at start")
+            endProcess(index, "backend error during startup")
         } catch let damage as UnnoticedDamage {
             stage.report("damaged logs are noticed", "\(machines[index].name): \(damage)")
         } catch {
             if machines[index].isRotten {
-                stage.note(.fault, index, 1) { "is lost: \(error)" }
+                stage.note(.fault, index, 1) { "cannot start with its corrupted WAL: \(error)" }
                 stage.count(.lostMember)
                 machines[index].isGone = true
                 endWatches(index, isSilent: false)
@@ -78,7 +78,7 @@ extension World {
         stage.nextRun(of: index)
         machines[index].crash(tear, seed: stage.generator.next())
         stage.note(.end, index, UInt64(bitPattern: Int64(tear.hashOrder))) {
-            tear == .everything ? "is killed" : "loses power, keeping of the unsynced \(tear)"
+            tear == .everything ? "is killed" : "loses power (unsynced data kept: \(tear))"
         }
         history.processEnded(index)
         endWatches(index, isSilent: tear != .everything)
@@ -90,7 +90,7 @@ extension World {
     /// The process ends itself, because of what its disk did.
     func endProcess(_ index: Int, _ why: String) {
         let isPowerLost = machines[index].disk.isCrashed
-        stage.note(.fault, index, 2) { "ends: \(why)" }
+        stage.note(.fault, index, 2) { "exits: \(why)" }
         crash(index, tear: isPowerLost ? .sectors : .everything)
         processEnded?(index)
     }
@@ -176,7 +176,7 @@ extension World {
         if let lost = turn.lostUpTo {
             stage.report(
                 "no invariant breaks",
-                "\(machine.name) has acknowledged \(lost) and lost it"
+                "\(machine.name) acknowledged index \(lost) and lost it"
             )
         }
         machine.isBackendDue = false
@@ -256,10 +256,10 @@ extension World {
             guard let number = try machines[index].sync() else { return }
             // What the log's second thread does when it gets to it.
             if stage.generator.chance(0.2) { machines[index].wal?.prepareSpare() }
-            if machines[index].disk.isCrashed { return endProcess(index, "the power failed") }
+            if machines[index].disk.isCrashed { return endProcess(index, "power loss") }
             let end = machines[index].durable.lastIndex
             stage.note(.sync, index, number, end.rawValue) {
-                "synced batch \(number), log to \(end)"
+                "synced batch \(number), last index \(end)"
             }
             logged(number, index)
         } catch {

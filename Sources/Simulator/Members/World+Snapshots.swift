@@ -19,7 +19,7 @@ extension World {
         guard let member = machines[index].member else { return }
         stage.count(.snapshotOrdered)
         stage.note(.snapshot, index, message.to.rawValue) {
-            "is to send a snapshot to member \(message.to)"
+            "needs to send a snapshot to member \(message.to)"
         }
         let peer = MemberID(rawValue: message.to.rawValue)
         guard let to = machines.firstIndex(where: { $0.id == peer }),
@@ -107,7 +107,7 @@ extension World {
         guard machine.member === transfer.sender else { return }
         if let file = transfer.file { machine.discard(file) }
         stage.note(.snapshot, transfer.from, UInt64(transfer.to), hasFailed ? 1 : 0) {
-            "hears that its snapshot has \(hasFailed ? "failed" : "arrived")"
+            "learns that its snapshot transfer \(hasFailed ? "failed" : "succeeded")"
         }
         transfer.sender.snapshotSent(to: machines[transfer.to].id, failed: hasFailed)
         wake(transfer.from)
@@ -132,7 +132,7 @@ extension World {
         if case .sealing = transfer.progress {} else { stage.count(.snapshotCutOff) }
         transfer.progress = .over
         stage.note(.snapshot, transfer.to) {
-            "is cut off from a snapshot at byte \(transfer.offset) of \(transfer.size)"
+            "loses the snapshot connection at byte \(transfer.offset) of \(transfer.size)"
         }
         stage.planArrival(at: transfer.to, in: delay) { [unowned self] in release(transfer) }
         stage.planArrival(at: transfer.from, in: delay) { [unowned self] in
@@ -201,7 +201,7 @@ extension World {
         do {
             try machine.store.prepare(file, as: snapshot)
         } catch {
-            if machine.disk.isCrashed { return endProcess(transfer.to, "the power failed") }
+            if machine.disk.isCrashed { return endProcess(transfer.to, "power loss") }
             stage.note(.snapshot, transfer.to) { "cannot load a snapshot: \(error)" }
             stage.count(.snapshotRefused)
             return answer(transfer, isTaken: false)
@@ -217,7 +217,7 @@ extension World {
         guard let member = machine.member, !machine.isReopening else { return }
         let isTaken = member.install(transfer.message)
         stage.note(.snapshot, transfer.to, isTaken ? 1 : 0) {
-            "\(isTaken ? "takes" : "does not take") \(transfer.message.summary)"
+            "\(isTaken ? "accepts" : "ignores") \(transfer.message.summary)"
         }
         if isTaken {
             stage.count(.snapshotTaken)
@@ -274,7 +274,7 @@ extension World {
                 try machine.finishWriting()
             } catch {
                 // What was not written is as if it had never been queued: nobody was told of it.
-                if machine.disk.isCrashed { return endProcess(index, "the power failed") }
+                if machine.disk.isCrashed { return endProcess(index, "power loss") }
             }
             guard reaches(.closed, index) else { return }
             breakOff(transfersOf: index, isSilent: false)
@@ -286,7 +286,7 @@ extension World {
             if let taken, member.appliedIndex != taken {
                 stage.report(
                     "a snapshot that was taken is there",
-                    "\(machine.name) took one at \(taken) and was opened at"
+                    "\(machine.name) accepted a snapshot at index \(taken), but reopened at index"
                         + " \(member.appliedIndex)"
                 )
             }
@@ -328,7 +328,7 @@ extension World {
         }
         ambush = nil
         stage.faultCounts[.snapshotCrash] += 1
-        stage.note(.fault, index, 40) { "meets with \(fate) when a snapshot is \(moment)" }
+        stage.note(.fault, index, 40) { "gets fault \(fate) at snapshot stage \(moment)" }
         let disk = machines[index].disk
         switch fate {
         case .crash(let tear):

@@ -199,7 +199,7 @@ extension World {
                 UInt64(connection.client.id),
                 UInt64(bitPattern: reply.watch),
                 UInt64(bitPattern: reply.revision)
-            ) { "tells observer \(connection.client.id) \(reply.summary)" }
+            ) { "sends observer \(connection.client.id) \(reply.summary)" }
             connection.client.receive(reply)
         }
         guard connection.isOpen else { return }
@@ -214,13 +214,13 @@ extension WatchReply {
         let what =
             switch content {
             case .created: "created"
-            case .refused(let reason): "refused: \(reason)"
+            case .refused(let reason): "rejected: \(reason)"
             case .canceled: "canceled"
             case .compacted(let revision): "compacted at \(revision)"
             case .progress: "progress"
             case .events(let events):
-                "events of " + events.list.map(\.revision.description).joined(separator: " ")
+                "events at " + events.list.map(\.revision.description).joined(separator: " ")
             }
-        return "at revision \(revision) of watch \(watch): \(what)"
+        return "a response for watch \(watch) at revision \(revision): \(what)"
     }
 }

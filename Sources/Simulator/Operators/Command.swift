@@ -47,7 +47,7 @@ extension Command {
         case ("remove", 2): self = .remove(number(1))
         case ("begin", 2): self = .begin(revision: Int64(number(1)))
         case (nil, _): self = .nothing
-        default: fatalError("no command: \(words)")
+        default: fatalError("invalid command in a simulated log: \(words)")
         }
     }
 }

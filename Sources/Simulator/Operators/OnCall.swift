@@ -22,7 +22,7 @@ final class OnCall {
             if let status = world.status, let id = status.clusterID, id != consent,
                 status.plan?.reason.contains("To recover the cluster") == true
             {
-                world.note(.ask, "the recovery of \(id) is agreed to")
+                world.note(.ask, "the user approves the recovery of cluster \(id)")
                 world.stage.count(.consented)
                 consent = id
                 world.checker.agreedRecoveries.insert(id)
@@ -32,7 +32,7 @@ final class OnCall {
         }
     }
 
-    /// Puts lost files back as "The operator's files are lost" says, if they keep the operator from
+    /// Puts lost files back as "Operator files are lost" says, if they keep the operator from
     /// its work. He takes his time, so that it has to mend by itself what it can.
     func putBackStamps() {
         world.stage.plan(in: 600_000_000) { [unowned self] in
@@ -40,7 +40,7 @@ final class OnCall {
                 do throws(DiskError) {
                     try putBack()
                 } catch {
-                    world.note(.answer, "lost files cannot be put back: \(error)")
+                    world.note(.answer, "the user cannot restore the lost files: \(error)")
                 }
             }
             putBackStamps()
@@ -71,7 +71,7 @@ final class OnCall {
     }
 
     private func write(_ bytes: [UInt8], to path: String) throws(DiskError) {
-        world.note(.ask, "\(path) is put back")
+        world.note(.ask, "the user restores \(path)")
         try world.disk.replace(path, with: bytes)
     }
 }

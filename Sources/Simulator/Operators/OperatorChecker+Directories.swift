@@ -7,7 +7,7 @@ extension OperatorChecker {
     func moves(_ from: String, to: String) {
         checkUse(of: from)
         if from.hasPrefix(world.membersFolder + "/"), !from.hasSuffix(".tmp") {
-            acts("\(from) is moved")
+            acts("\(from) was moved")
         }
         let folder = world.membersFolder + "/"
         guard from.hasPrefix(folder), !from.dropFirst(folder.count).contains("/"),
@@ -17,7 +17,7 @@ extension OperatorChecker {
             let (clusterID, roster) = membership(), owner.cluster == clusterID,
             roster.member(owner.member) != nil
         else { return }
-        report(Self.needed, "\(from) goes to \(to), and it belongs to a member")
+        report(Self.needed, "\(from) was moved to \(to), but belongs to a current member")
     }
 
     /// Rule 12: who has taken the lock, or was started by the operator itself.
@@ -27,7 +27,7 @@ extension OperatorChecker {
                 && (process.lock != nil || process.parent > 0)
         }
         guard let user else { return }
-        report(Self.used, "\(path) is moved, and process \(user.id) uses \(user.data)")
+        report(Self.used, "\(path) was moved while process \(user.id) was using \(user.data)")
     }
 
     /// Who belongs to the cluster, as whoever runs knows it, else as the newest log on disk.
@@ -61,7 +61,7 @@ extension OperatorChecker {
         guard path.hasSuffix(".wal"), path.hasPrefix(world.root), !path.contains("/recovery/"),
             !isOfSeed(path), !isSpent(path)
         else { return }
-        report(Self.deletion, path)
+        report(Self.deletion, "\(path) was deleted")
     }
 
     /// Of a member that has left the only cluster that there ever was, and whose members' logs have

@@ -62,7 +62,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     /// - Parameter count: The members of a new cluster; nil: it joins one.
     func begins(_ id: UInt64, of cluster: UInt64, asOneOf count: Int? = nil) {
         if !begun.insert(id).inserted {
-            report(Self.beginning, "member \(String(id, radix: 16)) had a log and begins with none")
+            report(
+                Self.beginning,
+                "member \(String(id, radix: 16)) had a WAL, but started with an empty one"
+            )
         }
         guard let count, !clusters.contains(cluster) else { return }
         if clusters.isEmpty {
@@ -71,7 +74,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             mayBeDeleted = mayBeDeleted && world.isUndeclared
         } else {
             let id = String(cluster, radix: 16)
-            report(Self.twins, "cluster \(id) begins empty where there is one")
+            report(Self.twins, "cluster \(id) was bootstrapped over an existing cluster")
         }
         clusters.append(cluster)
     }
@@ -81,7 +84,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         guard let generation = clusters.firstIndex(of: cluster) else { return }
         if generation < newest {
             let id = String(cluster, radix: 16)
-            report(Self.twins, "cluster \(id) acknowledges \(key), and it has a successor")
+            report(Self.twins, "cluster \(id) acknowledged \(key) after it was replaced")
         }
         newest = max(newest, generation)
     }
@@ -100,7 +103,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         guard let wrong = voters.first(where: rotten.contains),
             voters.contains(where: sound.contains)
         else { return }
-        report(Self.alarm, "it is taken back, and \(String(wrong, radix: 16)) differs and votes")
+        report(
+            Self.alarm,
+            "the alarm was disarmed while diverged member \(String(wrong, radix: 16)) was a voter"
+        )
     }
 
     // MARK: - What is ordered
@@ -128,7 +134,9 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     func decides(_ plan: Plan, _ seen: Observation) {
         isPaused = seen.spec.paused
-        if isPaused, let step = plan.steps.first { report(Self.pause, "\(step) is planned") }
+        if isPaused, let step = plan.steps.first {
+            report(Self.pause, "the operator planned to \(step)")
+        }
         // Those of somebody else's that serve still need ours.
         let adopts = if case .read(let record) = seen.record { record.isAdopting } else { false }
         isHibernating = seen.spec.replicas == 0 && !adopts
@@ -144,7 +152,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         guard plan.steps.contains(.latch(.deleted)) else { return }
         mayBeDeleted = world.mayGo && world.absence >= .seconds(600)
         if !mayBeDeleted {
-            report(Self.unasked, "it is to go after \(world.absence) without a spec")
+            report(
+                Self.unasked,
+                "the cluster was marked for deletion after \(world.absence) without a spec"
+            )
         }
     }
 
@@ -155,7 +166,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     /// The cluster's files were moved away.
     func forgetsCluster() {
-        if !mayBeDeleted { report(Self.unasked, "its files are in the trash") }
+        if !mayBeDeleted { report(Self.unasked, "the cluster's files were moved to the trash") }
         clusters = []
         first = 0
         newest = 0
@@ -176,17 +187,20 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     }
 
     func starts(_ data: String) {
-        acts("\(data) is started")
-        if isHibernating { report(Self.hibernation, "\(data) is started") }
-        if kept == .down { report(Self.obedience, "\(data) is started, and `down` was done") }
+        acts("\(data) was started")
+        if isHibernating { report(Self.hibernation, "\(data) was started") }
+        if kept == .down { report(Self.obedience, "\(data) was started after `down` completed") }
         guard let record = world.record, record.desired != .up else { return }
-        report(Self.obedience, "\(data) is started although the cluster is \(record.desired)")
+        report(
+            Self.obedience,
+            "\(data) was started although the desired state is \(record.desired)"
+        )
     }
 
     /// Before its process is there.
     func launches(_ data: String, _ arguments: [String], by program: String) {
         if program.hasSuffix("/\(DeclaredSettings.refused)") {
-            report(Self.admission, "\(data) is launched by \(program)")
+            report(Self.admission, "\(data) was started with the rejected binary \(program)")
         }
         let next = SimulatedProcess(
             id: 0,
@@ -203,8 +217,9 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if let tooSlow {
             report(
                 Self.timing,
-                "\(next.name) beats every \(next.beat) ms and waits \(next.timeout) ms; "
-                    + "\(tooSlow.name) every \(tooSlow.beat) ms and \(tooSlow.timeout) ms"
+                "\(next.name) has heartbeat interval \(next.beat)ms and election timeout "
+                    + "\(next.timeout)ms, but \(tooSlow.name) has \(tooSlow.beat)ms and "
+                    + "\(tooSlow.timeout)ms"
             )
         }
         forgetsTrial(of: next)
@@ -225,7 +240,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             return victims[generation] = (next.name, joins: !isTaken)
         }
         if first.name != next.name {
-            report(Self.trial, "\(next.name) gets what \(first.name) does not come up with")
+            report(
+                Self.trial,
+                "\(next.name) got the configuration that \(first.name) failed to start with"
+            )
         }
     }
 
@@ -245,14 +263,17 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     }
 
     func mixesEngines(_ process: SimulatedProcess, _ owner: String) {
-        report(Self.engine, "\(process.name) is launched as \(process.engine) on data of \(owner)")
+        report(
+            Self.engine,
+            "\(process.name) was started with engine \(process.engine) on data of engine \(owner)"
+        )
     }
 
     // MARK: - Who is taken away
 
     /// A running process is asked to end.
     func stops(_ process: SimulatedProcess, _ run: OperatorRun) {
-        acts("process \(process.id) of \(process.name) is stopped")
+        acts("process \(process.id) of \(process.name) was stopped")
         stopped.insert(process.data)
         // Whoever has to stop for another reason has not failed.
         if world.record?.desired != .up {
@@ -262,7 +283,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             return
         }
         if kept == .up, record.desired == .down {
-            report(Self.obedience, "\(process.name) is stopped, and `up` was done")
+            report(Self.obedience, "\(process.name) was stopped after `up` completed")
         }
         if let recovery = record.recovery, recovery.restore == nil { checkHaste(record) }
         guard record.desired == .up, record.accepted.spec.replicas > 0, record.recovery == nil,
@@ -275,7 +296,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     /// The members are told to change something.
     func changes() {
-        acts("the members are changed")
+        acts("the operator sent a mutating request to the members")
     }
 
     func removes(_ member: Roster.Member, from leader: Replica, _ run: OperatorRun) {
@@ -286,7 +307,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     }
 
     func deposes(_ leader: Replica, _ run: OperatorRun) {
-        takesAway(leader.id, "deposed", run)
+        takesAway(leader.id, "replaced as leader", run)
     }
 
     func defragments(_ replica: Replica, _ run: OperatorRun) {
@@ -298,7 +319,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         let serving = rest.count { saidBefore.contains(String($0, radix: 16)) }
         if serving < rest.count, serving < voters.count / 2 + 1 {
             let name = String(replica.id, radix: 16)
-            report(Self.quorum, "without \(name) only \(serving) of \(voters.count) would serve")
+            report(
+                Self.quorum,
+                "without \(name) only \(serving) of \(voters.count) voters would be healthy"
+            )
         }
     }
 
@@ -309,10 +333,15 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         let isServing = world.isServing(id)
         if let first = away.keys.filter({ $0 != id }).min(), let why = away[first]?.how, isServing {
             let other = String(first, radix: 16)
-            report(Self.single, "\(name) is \(how) while \(other), \(why), is not back")
+            report(
+                Self.single,
+                "\(name) was \(how) before \(other) (\(why) earlier) was healthy again"
+            )
         }
         run.disruptions += 1
-        if run.disruptions > 1 { report(Self.single, "\(name) is \(how), the second in one pass") }
+        if run.disruptions > 1 {
+            report(Self.single, "\(name) was \(how) after another disruption in the same reconcile")
+        }
         // Who did not serve anyway is not kept from it by a change of leader or of its files.
         if isServing || how == Self.restarted { away[id] = (how, world.stage.now) }
     }
@@ -345,7 +374,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         guard serving < count / 2 + 1, !run.silent.contains(id) else { return }
         report(
             Self.quorum,
-            "without \(String(id, radix: 16)) only \(serving) of \(count) would serve"
+            "without \(String(id, radix: 16)) only \(serving) of \(count) voters would be healthy"
         )
     }
 
@@ -371,7 +400,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         victims = [:]
         if clusters.contains(clusterID) {
             let id = String(clusterID, radix: 16)
-            report(Self.loss, "cluster \(id) is made again, and has run already")
+            report(Self.loss, "cluster \(id) was created again after it had already run")
         }
         let store = SimulatedSnapshot(puts).story.store
         guard let record = world.record else { return }
@@ -389,12 +418,12 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         )
         let saved = restore == nil ? store : savedStore(record)
         if let lost = known.sorted().first(where: { saved[$0] == nil }) {
-            report(Self.loss, "\(lost) is known to a survivor and is not saved")
+            report(Self.loss, "key \(lost) is on a surviving member, but was not saved")
         }
         guard let restore else { return checkHaste(record) }
         if let wanted = wanted[restore.id], wanted != store {
             let count = "\(store.count) instead of \(wanted.count) keys"
-            report(Self.target, "restore \(restore.id) brings \(count)")
+            report(Self.target, "restore \(restore.id) contains \(count)")
         }
     }
 
@@ -410,13 +439,15 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         guard world.options.asksForConsent, let id = world.record?.clusterID,
             !agreedRecoveries.contains(id)
         else { return }
-        report(Self.consent, "cluster \(id) is to be built anew")
+        report(Self.consent, "recovery of cluster \(id) was planned without approval")
     }
 
     private func checkHaste(_ record: ClusterRecord) {
         let kept = record.voters.compactMap(world.log).count + world.startedVisitors
         let count = record.voters.count + world.visitors.count
-        if kept > count / 2 { report(Self.haste, "\(kept) of \(count) have their data") }
+        if kept > count / 2 {
+            report(Self.haste, "recovery ran while \(kept) of \(count) voters had their data")
+        }
     }
 
     /// Somebody wants the cluster to go back to what a snapshot holds.
@@ -433,10 +464,14 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         // Who was taken over and never heard that it has left finds nobody who could tell it.
         world.dismissGuests()
         if replica.story.revision <= next.revision {
-            report(Self.revisions, "\(replica.story.revision) comes after \(next.revision)")
+            report(
+                Self.revisions,
+                "the new cluster starts at revision \(replica.story.revision), but the old one"
+                    + " reached \(next.revision)"
+            )
         }
         if let id = next.restore {
-            if given[id] != nil { report(Self.once, "restore \(id) is carried out again") }
+            if given[id] != nil { report(Self.once, "restore \(id) ran again") }
             given[id] = next.known
             world.stage.count(.restored)
         } else {
@@ -453,7 +488,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             let bytes = try? world.disk.read("\(world.root)/backup/safety/\(id).db")
             let store = bytes.map { SimulatedSnapshot(reading: $0).story.store } ?? [:]
             if let lost = keys.sorted().first(where: { store[$0] == nil }) {
-                report(Self.safety, "\(lost) is not in what was kept before restore \(id)")
+                report(
+                    Self.safety,
+                    "key \(lost) is missing from the safety backup of restore \(id)"
+                )
             }
         }
     }
@@ -466,13 +504,16 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         let planned = record.nextOrdinal - first + ordinals.forgotten
         let limit = planned + world.removedByOthers
         if learners > limit {
-            report(Self.repetition, "\(learners) learners were added for \(planned) planned ones")
+            report(
+                Self.repetition,
+                "\(learners) learners were added for \(planned) planned members"
+            )
         }
     }
 
     /// Where the cluster waits for somebody who decides, what he decides about is all there.
     func checkLogs(_ record: ClusterRecord) {
-        if let newest = newestLog(record) { check(newest.story, of: "the newest log") }
+        if let newest = newestLog(record) { check(newest.story, of: "the newest WAL") }
     }
 
     private func check(_ story: Replica.Story, of whom: String) {

@@ -77,11 +77,15 @@ package struct OperatorOptions: Sendable {
 
 extension OperatorOptions: CustomStringConvertible {
     package var description: String {
-        "\(replicas) replicas, unhealthy after \(unhealthyAfter) s, replaced after"
-            + " \(replaceAfter) s, learners have \(learnerTimeout) s, a lost quorum"
-            + " \(quorumLossAfter) s, hashes every \(hashCheck) s, lag \(lag), answers in"
-            + " \(slowest) µs" + (guests > 0 ? ", \(guests) members of somebody else's" : "")
-            + (asksForConsent ? ", recoveries need consent" : "")
-            + (mistake.map { ", mistake \($0.rawValue)" } ?? "")
+        var parts: [String] = [
+            "\(replicas) replicas", "unhealthyAfter \(unhealthyAfter)s",
+            "replaceAfter \(replaceAfter)s", "learnerTimeout \(learnerTimeout)s",
+            "quorumLoss.after \(quorumLossAfter)s", "hashCheck \(hashCheck)s",
+            "follower lag probability \(lag)", "responses within \(slowest)µs",
+        ]
+        if guests > 0 { parts.append("adopts a \(guests)-member cluster") }
+        if asksForConsent { parts.append("quorumLoss.policy Manual") }
+        if let mistake { parts.append("injected bug \(mistake.rawValue)") }
+        return parts.joined(separator: ", ")
     }
 }

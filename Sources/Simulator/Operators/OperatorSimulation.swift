@@ -35,7 +35,7 @@ final class OperatorSimulation {
         world.startOperator()
         write()
         mischief.start()
-        phase("faults for \(options.duration) ms")
+        phase("faults for \(options.duration)ms")
         world.run(atMost: options.duration * 1_000) { isViolated }
         if !isViolated { checkConvergence() }
         world.close()
@@ -73,7 +73,7 @@ final class OperatorSimulation {
     private static let impatience = 600 * 1_000_000
 
     private func checkConvergence() {
-        phase("nothing goes wrong any more")
+        phase("faults stop")
         mischief.stop()
         var next = 0
         var last = (process: world.lastProcess, ordinal: world.record?.nextOrdinal)
@@ -98,9 +98,10 @@ final class OperatorSimulation {
             let status = world.status
             let plan = status?.plan.map { "\($0)" } ?? "no plan"
             let members = status?.members.map { "\($0.name) \($0.health)" } ?? []
+            let why = unsettled ?? "members keep being started or replaced"
             return world.stage.report(
                 OperatorChecker.convergence,
-                "not within \(Self.patience / 1_000_000) s (\(unsettled ?? "no rest")): "
+                "the cluster did not converge within \(Self.patience / 1_000_000)s (\(why)): "
                     + "\(status?.phase ?? "?"), \(plan), " + members.joined(separator: ", ")
             )
         }
@@ -110,37 +111,39 @@ final class OperatorSimulation {
     /// How it is not as declared; nil: all is well.
     private var unsettled: String? {
         let replicas = world.processes.compactMap(\.active)
-        guard replicas.count == mischief.replicas else { return "\(replicas.count) members run" }
+        guard replicas.count == mischief.replicas else {
+            return "\(replicas.count) members are running"
+        }
         guard let leader = replicas.first(where: \.isLeader), world.confirms(leader) else {
-            return "nobody leads"
+            return "no leader"
         }
         guard let record = world.record, record.phase == .bootstrapped, record.recovery == nil,
             world.status?.phase == "Running"
-        else { return "the operator is not at rest" }
-        guard world.alarms.isEmpty else { return "an alarm stands" }
+        else { return "the cluster is not Running, or a bootstrap or recovery is in progress" }
+        guard world.alarms.isEmpty else { return "an alarm is active" }
         // The only member has nobody to get its data from.
         guard world.withoutDatabase.isEmpty || replicas.count == 1 else {
             return "a member runs without its database"
         }
         if let restore = mischief.restore, !record.hasRestored(restore.id) {
-            return "restore \(restore.id) is not done"
+            return "restore \(restore.id) has not completed"
         }
         guard record.rollout == nil,
             world.processes.allSatisfy({ mischief.settings.isIn($0.flags) }),
             record.members.allSatisfy(mischief.settings.isHome)
-        else { return "the members are not launched as declared" }
+        else { return "the members' configuration does not match the spec" }
         let names = Set(leader.roster.voters.map { String($0.id, radix: 16) })
         guard record.members.allSatisfy(\.isVoter), names == Set(record.members.compactMap(\.id)),
             leader.roster.members.count == mischief.replicas
-        else { return "the members are not those of the record" }
+        else { return "the membership does not match the cluster record" }
         guard leader.commit == leader.lastIndex,
             replicas.allSatisfy({ replica in
                 replica.clusterID == leader.clusterID && replica.applied == leader.applied
             })
-        else { return "not all have everything" }
+        else { return "some members have not caught up" }
         // Who differs is found out by a majority that agrees, as long as there is one.
         let isTold = world.rottenCount * 2 < replicas.count
-        return isTold && replicas.contains(where: \.isRotten) ? "somebody differs" : nil
+        return isTold && replicas.contains(where: \.isRotten) ? "a member's data has diverged" : nil
     }
 
     /// Nothing is left that a cluster could be made of, and the operator says so.

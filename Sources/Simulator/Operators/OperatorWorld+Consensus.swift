@@ -317,7 +317,7 @@ extension OperatorWorld {
         } catch let error as DiskError {
             end(process, .code(error.kind == .locked ? 75 : 74), "\(error)")
         } catch {
-            fatalError("unexpected: \(error)")
+            fatalError("unexpected error while starting a simulated member: \(error)")
         }
     }
 

@@ -55,7 +55,7 @@ extension OperatorWorld {
     func end(_ process: SimulatedProcess, _ status: ExitStatus, _ lastWords: String = "") {
         guard let index = processes.firstIndex(where: { $0 === process }) else { return }
         processes.remove(at: index)
-        note(.end, "process \(process.id) of \(process.name) ends: \(status) \(lastWords)")
+        note(.end, "process \(process.id) of \(process.name) exits: \(status) \(lastWords)")
         process.replica?.close()
         process.lock?.release()
         // Another holder's lock would go when this is released again.

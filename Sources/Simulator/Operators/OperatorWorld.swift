@@ -144,7 +144,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         do throws(OperatorError) {
             try begin(next)
         } catch {
-            note(.end, "operator \(runs) gives up: \(error)")
+            note(.end, "operator \(runs) fails to start: \(error)")
             next.die()
             if run === next { run = nil }
             if isRestartDue { return }
@@ -322,7 +322,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
 
     func operatorDies(_ how: String) {
         guard let run else { return }
-        note(.end, "operator \(run.number) dies \(how)")
+        note(.end, "operator \(run.number) is killed \(how)")
         run.die()
         self.run = nil
         checker.forgetsJoiners()
@@ -338,16 +338,19 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             let mounts = MountTable(fstab: "", mountinfo: "")
             let directory = try StateDirectory(creating: "/state", mounts: mounts, on: disk)
             try directory.lock(as: 99).release()
-            stage.report(OperatorChecker.sharing, "a second got the lock")
+            stage.report(
+                OperatorChecker.sharing,
+                "a second operator acquired the state directory lock"
+            )
         } catch {
-            note(.answer, "a second operator gives up: \(error)")
+            note(.answer, "a second operator fails to start: \(error)")
         }
         return true
     }
 
     /// Ends everything, so that no task is left waiting.
     func close() {
-        operatorDies("in the end")
+        operatorDies("at the end of the run")
         isClosed = true
         for process in processes { end(process, .signal(9)) }
         for nap in naps.values { nap.resume() }
@@ -358,16 +361,16 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// A user's word.
     func order(_ command: ClusterCommand) {
         guard let worker = run?.worker else { return }
-        note(.ask, "`\(command.rawValue)` is asked for")
+        note(.ask, "`\(command.rawValue)` is requested")
         let run = run
         let order = checker.asks(command)
         _ = Task(executorPreference: stagehand) { [self] in
             do throws(OperatorError) {
                 try await worker.perform(command)
-                note(.answer, "`\(command.rawValue)` is done")
+                note(.answer, "`\(command.rawValue)` completed")
                 checker.answers(order)
             } catch {
-                note(.answer, "`\(command.rawValue)` is refused: \(error)")
+                note(.answer, "`\(command.rawValue)` failed: \(error)")
             }
         }
         run?.ring()
@@ -409,7 +412,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
 
     func declare(_ text: String?) {
         if text == nil, spec == nil { return }
-        note(.fault, "the spec is \(text == nil ? "gone" : "there")")
+        note(.fault, "the spec is \(text == nil ? "removed" : "written")")
         if spec == nil { undeclaredUntil = stage.now }
         spec = text.map { Array($0.utf8) }
         if spec == nil { checker.undeclares() }
@@ -442,7 +445,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
 
     /// The machine loses power: of what was not synced any part may survive.
     func losePower() {
-        operatorDies("with the machine")
+        operatorDies("by a power loss")
         for helper in helpers { helper.die() }
         for process in processes { end(process, .signal(9)) }
         let tear = stage.generator.pick([MemoryDisk.Tear.nothing, .sectors, .bytes])

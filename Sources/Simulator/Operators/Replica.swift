@@ -97,7 +97,7 @@ final class Replica {
             segmentSize: Replica.segmentSize
         )
         guard let owner = Replica.owner(contents.metadata) else {
-            fatalError("a log of nobody in \(data)")
+            fatalError("cannot decode the WAL metadata in \(data)")
         }
         self.data = data
         self.wal = wal

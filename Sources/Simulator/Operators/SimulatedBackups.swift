@@ -11,7 +11,7 @@ struct SimulatedBackups: BackupWork {
     func run(_ errand: BackupErrand) async throws(OperatorError) {
         // No spec of this world names a store.
         guard case .fetch(let restore) = errand else {
-            fatalError("nobody has asked for \(errand)")
+            fatalError("backup job \(errand) is not simulated")
         }
         try await fetch(restore)
     }
@@ -61,6 +61,6 @@ private struct SimulatedSnapshotTools: SnapshotTools {
         to revision: Int64,
         as output: String
     ) async throws(OperatorError) {
-        fatalError("there is no log of changes")
+        fatalError("the delta log is not simulated")
     }
 }

@@ -36,7 +36,7 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
         if let left = run.changesLeft { run.changesLeft = left - 1 }
         guard isLast else { return try body() }
         if world.stage.generator.chance(0.5) { _ = try body() }
-        world.operatorDies("in \(operation) \(path)")
+        world.operatorDies("during \(operation) \(path)")
         throw Self.crashed(operation, path)
     }
 

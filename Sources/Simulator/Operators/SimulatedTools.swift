@@ -61,7 +61,7 @@ struct SimulatedTools: RecoveryTools, ProgramStore {
         let identity = ExpectedIdentity(peerURLs: [member.peerURL], token: member.token)
         guard let id = UInt64(identity.memberIDs[0], radix: 16),
             let clusterID = UInt64(identity.clusterID, radix: 16)
-        else { fatalError("an id is no number") }
+        else { fatalError("the member or cluster ID is not hexadecimal") }
         let saved: [UInt8]
         do throws(DiskError) {
             saved = try disk.read(member.snapshot)

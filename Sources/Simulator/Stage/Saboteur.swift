@@ -104,7 +104,7 @@ extension Saboteur {
         guard let victim = running(&generator) else { return false }
         let pause = generator.within(generator.pick([5...100, 100...2_000, 2_000...8_000]))
         world.stage.pause(victim, for: pause * 1_000)
-        world.stage.note(.fault, victim, 10, UInt64(pause)) { "stands still for \(pause) ms" }
+        world.stage.note(.fault, victim, 10, UInt64(pause)) { "is paused for \(pause)ms" }
         return true
     }
 
@@ -114,7 +114,7 @@ extension Saboteur {
         let time = generator.within(200...5_000)
         world.stage.slowDisk(victim, factor: factor, for: time * 1_000)
         world.stage.note(.fault, victim, 11, UInt64(factor)) {
-            "its disk takes \(factor) times as long for \(time) ms"
+            "has a disk \(factor) times slower for \(time)ms"
         }
         return true
     }
@@ -140,7 +140,8 @@ extension Saboteur {
         world.stage.note(.fault, -1, 12, UInt64(side.count), UInt64(time)) {
             let names = side.map { "n\($0 + 1)" }.joined(separator: " ")
             return isOneWay
-                ? "nobody hears \(names) for \(time) ms" : "\(names) are cut off for \(time) ms"
+                ? "one-way partition: messages from \(names) to the rest are dropped for \(time)ms"
+                : "partition: \(names) cut off from the rest for \(time)ms"
         }
         return true
     }
@@ -156,8 +157,8 @@ extension Saboteur {
         }
         cut(links, for: time)
         world.stage.note(.fault, leader, 13, UInt64(direction), UInt64(time)) {
-            let what = ["hears nobody", "is heard by nobody", "is cut off"][direction]
-            return "leads and \(what) for \(time) ms"
+            let what = ["cannot receive", "cannot send", "cannot send or receive"][direction]
+            return "is the leader and \(what) for \(time)ms"
         }
         return true
     }
@@ -176,7 +177,7 @@ extension Saboteur {
         let time = generator.within(500...8_000)
         world.stage.network.setFlakiness(victim, loss)
         world.stage.note(.fault, victim, 14, UInt64(loss * 10)) {
-            "is heard only in part for \(time) ms"
+            "loses some outgoing messages for \(time)ms"
         }
         world.stage.plan(in: time * 1_000) { [unowned self] in
             world.stage.network.setFlakiness(victim, 0)
