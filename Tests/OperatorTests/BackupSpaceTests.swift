@@ -1,0 +1,194 @@
+import Backup
+import ClusterAPI
+import EtcdProto
+import FoundationEssentials
+import Operator
+import Planning
+import Storage
+import SwiftProtobuf
+import Synchronization
+import TestKit
+import Testing
+
+/// Backups and restores leave the members' reserve of disk space alone.
+@Suite(.timeLimit(.minutes(1))) struct BackupSpaceTests {
+    private static let snapshot = [UInt8](repeating: 7, count: 512)
+
+    /// A bootstrapped cluster on a disk in memory, with an empty backup store.
+    private final class Fixture {
+        let disk = MemoryDisk()
+        let state: StateDirectory
+        let cluster: ClusterDirectory
+        private let folder: TemporaryDirectory
+
+        init(_ change: (inout ClusterRecord) -> Void = { _ in }) throws {
+            folder = try TemporaryDirectory("backup-space")
+            state = try StateDirectory(creating: "/state", on: disk)
+            cluster = state.cluster(Sample.name)
+            var record = Sample.record(phase: .bootstrapped)
+            record.accepted.spec.backup.store.folder = folder.path
+            change(&record)
+            try cluster.save(record)
+        }
+
+        deinit { folder.remove() }
+
+        func leaveFree(_ bytes: Int64) throws {
+            let used = Int64.max - (try disk.freeSpace("/state"))
+            disk.setCapacity(used + bytes)
+        }
+
+        /// Stores a full backup at revision 7.
+        func storeBackup() throws {
+            let series = BackupSeries(of: Sample.name, in: try FolderStore(folder.path))
+            let file = try disk.open("/full-1.db", .create)
+            try file.write(BackupSpaceTests.snapshot, at: 0)
+            let object = try disk.open("/full-1.object", .create)
+            let context = BackupSeries.sealContext(
+                of: Sample.name,
+                uid: "u0",
+                incarnation: 1,
+                name: "full-1"
+            )
+            let sums = try ObjectFile.encode(file, to: object, .none, context: context)
+            let backup = Backup(
+                name: "full-1",
+                of: Sample.name,
+                uid: "u0",
+                incarnation: 1,
+                clusterID: "c1",
+                time: Timestamp(seconds: 1_700_000_000),
+                cause: .scheduled,
+                revision: 7,
+                compactRevision: -1,
+                hash: 1,
+                member: "orders-0",
+                etcdVersion: "3.5.26",
+                snapshot: sums.snapshot,
+                object: sums.object,
+                resource: FieldTree(.map([]))
+            )
+            try series.add(backup, object, .none) { _ in }
+        }
+
+        /// Stores a delta log segment in which revision 8 writes a value of this size.
+        func storeSegment(bytes: Int) throws {
+            let series = BackupSeries(of: Sample.name, in: try FolderStore(folder.path))
+            var event = EtcdProto.Event()
+            event.kv.value = Data(repeating: 1, count: bytes)
+            event.kv.modRevision = 8
+            var delta = Delta()
+            (delta.first, delta.last) = (8, 8)
+            delta.events = [event]
+            let content: [UInt8] = try delta.serializedBytes()
+            let part = DeltaObject(
+                delta,
+                content: content,
+                after: DeltaObject.none,
+                lineage: "u0-1",
+                isSealed: false
+            )
+            try series.add(part, part.pack(content, .none, of: Sample.name))
+        }
+    }
+
+    /// Fails with `.process` when a restore gets as far as replaying the delta log.
+    private struct FakeSnapshots: SnapshotTools {
+        func facts(of path: String) async throws(OperatorError) -> SnapshotFacts {
+            SnapshotFacts(hash: 1, hashRevision: 7, compactRevision: -1)
+        }
+
+        func rewind(
+            _ base: String,
+            _ deltas: String,
+            to revision: Int64,
+            as output: String
+        ) async throws(OperatorError) {
+            throw OperatorError(.process, "the replay has started")
+        }
+    }
+
+    /// With 512 KiB beyond the reserve, the backup and a small segment fit.
+    @Test(arguments: [true, false])
+    func `a restore checks free space for the delta log as well as for the backup`(
+        isLarge: Bool
+    ) async throws {
+        let fixture = try Fixture()
+        try fixture.storeBackup()
+        try fixture.storeSegment(bytes: isLarge ? 1_048_576 : 1)
+        try fixture.leaveFree(DiskSpace.reserve.bytes + 524_288)
+        var wanted = ClusterSpec.Restore()
+        wanted.id = "back"
+        wanted.backup = "latest"
+        let job = RestoreJob(
+            of: Sample.name,
+            in: fixture.state,
+            clocks: .machine,
+            tools: NoTools(),
+            programs: FakePrograms(),
+            snapshots: FakeSnapshots()
+        )
+        let error = await #expect(throws: OperatorError.self) { try await job.run(wanted) }
+        let expected: OperatorError.Code = isLarge ? .state : .process
+        #expect(error?.code == expected)
+    }
+
+    /// The fields of `backup/safety/<restore>.json`.
+    private struct SafetyManifest: Encodable {
+        var restore = "restore-1"
+        var incarnation = 1
+        var clusterID = "c1"
+        var time = Timestamp(seconds: 1_700_000_000)
+        var member = "orders-0"
+    }
+
+    @Test func `a safety backup is left untouched while there is no space to compress it`()
+        async throws
+    {
+        try await AnsweringMember.with({ $0.status.dbSize = 512 }) { member in
+            try await checkSafetyBackup(withMemberAt: member.url)
+        }
+    }
+
+    private func checkSafetyBackup(withMemberAt url: String) async throws {
+        let fixture = try Fixture { record in
+            let entry = MemberList.Entry(id: "7", name: "orders-0", isLearner: false)
+            record.adopt(
+                MemberList(clusterID: "9", entries: [entry]),
+                at: [.init(clientURL: url, peerURL: url)]
+            )
+        }
+        let safety = fixture.cluster.backups.path + "/safety"
+        try fixture.disk.createDirectory(safety)
+        try fixture.disk.replace(safety + "/restore-1.db", with: Self.snapshot)
+        let manifest = StateFile.encode(SafetyManifest())
+        try fixture.disk.replace(safety + "/restore-1.json", with: manifest)
+        try fixture.leaveFree(DiskSpace.reserve.bytes)
+
+        let progress = Mutex<[String]>([])
+        let job = try BackupJob(of: fixture.cluster, memberBinary: "/bin/member") { line in
+            progress.withLock { $0.append(line) }
+        }
+        let error = await #expect(throws: OperatorError.self) {
+            try await job.run(BackupJob.Order())
+        }
+        #expect(error?.code == .state)
+        let wasTried = progress.withLock { $0 }.contains { $0.contains("restore-1") }
+        #expect(wasTried)
+        // Compressing it would have begun by appending a checksum.
+        #expect(try fixture.disk.read(safety + "/restore-1.db") == Self.snapshot)
+    }
+
+    @Test(arguments: [true, false])
+    func `a staged backup is kept only if it was compressed completely`(isComplete: Bool) throws {
+        let fixture = try Fixture()
+        let spool = fixture.cluster.backups.path + "/spool"
+        try fixture.disk.createDirectory(spool)
+        try fixture.disk.replace(spool + "/full-1.object", with: [1])
+        if isComplete { try fixture.disk.replace(spool + "/backup.json", with: [1]) }
+        let job = try BackupJob(of: fixture.cluster, memberBinary: "/bin/member") { _ in }
+        try job.look()
+        let isKept = try fixture.disk.status(spool + "/full-1.object") != nil
+        #expect(isKept == isComplete)
+    }
+}

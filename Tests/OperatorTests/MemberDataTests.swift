@@ -1,0 +1,56 @@
+import ClusterAPI
+import Operator
+import Planning
+import Storage
+import Testing
+
+/// Which member a data directory belongs to, and which data in the trash can be deleted.
+@Suite struct MemberDataTests {
+    /// Two members' data directories were swapped, and then their member directories.
+    @Test func `a member keeps its own WAL when the marker file names another member`() throws {
+        let disk = MemoryDisk()
+        let record = Sample.record(phase: .bootstrapped)
+        let cluster = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
+        try cluster.writeSentinel(record.uid)
+        let member = cluster.member("orders-0")
+        let other = cluster.member("orders-1")
+        try other.stamp(record)
+        try disk.rename(other.path, to: member.path)
+        try Sample.beginLog(of: 0, record, in: member, on: disk)
+        #expect(member.state(in: record) == .intact)
+        // Every start writes the marker file first.
+        try member.stamp(record)
+        // Without the WAL the marker file decides, and it has been corrected.
+        try disk.removeAll(member.data)
+        #expect(member.state(in: record) == .empty)
+    }
+
+    @Test func `locked and linked data in the trash is skipped and hides no other data`()
+        async throws
+    {
+        let stage = try WorkerStage()
+        try await stage.bringUp()
+        let disk = stage.disk
+        let prefix = "\(stage.cluster.trash)/2026-11-22T100000Z"
+        let locked = "\(prefix)-orders-7/data"
+        let linked = "\(prefix)-orders-8"
+        let unused = "\(prefix)-orders-9/data"
+        for data in [locked, "/ssd/data", unused] {
+            try disk.createDirectory(data + "/member")
+            try disk.replace(data + "/member/db", with: [UInt8](repeating: 1, count: 7_001))
+        }
+        try disk.createDirectory(linked)
+        try disk.link(linked + "/data", to: "/ssd/data")
+        let lock = try disk.lock(locked + "/member/lock")
+        defer { lock.release() }
+
+        let used = Int64.max - (try disk.freeSpace("/state"))
+        disk.setCapacity(used + (1 << 20))
+        await stage.pass(2)
+        let condition = try #require(try stage.cluster.status()?.condition(.degraded))
+        #expect(condition.reason == "DiskPressure")
+        // The size of the trash is reported nowhere else.
+        let size = Quantity(bytes: 7_001).description
+        #expect(condition.message.contains(size), "\(condition.message)")
+    }
+}
