@@ -1,3 +1,5 @@
+import ClusterAPI
+
 extension Step: CustomStringConvertible {
     /// The step as `plan`, events and the journal show it. Programs read `kind` and `target`.
     package var description: String {
