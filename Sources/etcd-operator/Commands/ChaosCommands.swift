@@ -19,12 +19,12 @@ struct ChaosScenarios: ParsableCommand {
         commandName: "scenarios",
         abstract: "List the fault scenarios.",
         discussion: """
-            The column WRITES GO ON is "no" for the scenarios that require --allow-downtime.
+            The column STAYS WRITABLE is "no" for the scenarios that require --allow-downtime.
             """
     )
 
     func run() {
-        var table = Table(["SCENARIO", "WRITES GO ON", "WHAT HAPPENS"])
+        var table = Table(["SCENARIO", "STAYS WRITABLE", "DESCRIPTION"])
         for scenario in ChaosScenario.allCases {
             table.add([
                 scenario.rawValue, scenario.interruptsService ? "no" : "yes", scenario.summary,

@@ -38,7 +38,7 @@ struct ForecastReport {
         }
         var sections = [heading.joined()]
         if !forecast.changes.isEmpty {
-            var table = Table(["FIELD", "NOW", "THEN", "AN EDIT OF IT"])
+            var table = Table(["FIELD", "CURRENT", "NEW", "EFFECT"])
             for change in forecast.changes {
                 table.add([change.path, change.applied, change.wanted, change.convergence.brief])
             }

@@ -53,7 +53,7 @@ struct PlanReport: Hashable {
 extension PlanReport: Printable {
     static func headings(wide: Bool) -> [String] {
         let basic = ["NAME", "STATUS", "NEXT", "WAITING FOR", "BLOCKED BY", "REASON"]
-        return wide ? basic + ["NOT AS IT SHOULD BE"] : basic
+        return wide ? basic + ["PROBLEMS"] : basic
     }
 
     func cells(wide: Bool) -> [String] {
