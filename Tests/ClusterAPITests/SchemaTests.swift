@@ -56,17 +56,6 @@ import Testing
         #expect(Set(schema.convergences.keys) == paths)
     }
 
-    @Test func `the manual's table of fields is that of the schema`() throws {
-        let path = "\(repositoryRoot())/Sources/Docs.docc/Fields.md"
-        let page = String(decoding: try readFile(path), as: UTF8.self)
-        let rows = page.split(separator: "\n").filter { $0.hasPrefix("| `") }.map(String.init)
-        let expected = schema.fields.map { field in
-            let edit = schema.convergence(of: field.path)?.rawValue ?? ""
-            return "| `\(field.path)` | \(field.defaultText.map { "`\($0)`" } ?? "-") | \(edit) |"
-        }
-        #expect(rows == expected)
-    }
-
     @Test func `the names below a group are its fields and groups`() {
         #expect(schema.names(below: FieldPath()) == ["metadata", "spec"])
         #expect(

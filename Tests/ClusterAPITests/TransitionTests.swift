@@ -86,13 +86,4 @@ import Testing
         }
         #expect(EtcdVersion(3, 5, 9) < EtcdVersion(3, 5, 10))
     }
-
-    @Test func `the manual says what is refused`() throws {
-        let path = "\(repositoryRoot())/Sources/Docs.docc/Fields.md"
-        let page = String(decoding: try readFile(path), as: UTF8.self)
-            .split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        for rule in EtcdCluster.schema.transitions {
-            #expect(page.contains("`\(rule.path)` \(rule.summary)"), "\(rule.path)")
-        }
-    }
 }

@@ -5,6 +5,12 @@ struct SourceFile: Sendable {
     let path: String
     let lines: [String]
 
+    init(reading path: String) throws {
+        self.path = path
+        let text = String(decoding: try readFile("\(repositoryRoot())/\(path)"), as: UTF8.self)
+        lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+    }
+
     /// The target whose folder holds the file.
     var target: String {
         let parts = path.split(separator: "/")
@@ -33,11 +39,7 @@ enum SourceTree {
     static func files(in folder: String, endingIn suffix: String) throws -> [SourceFile] {
         let paths = paths(below: folder).filter { $0.hasSuffix(suffix) }.sorted()
         if paths.isEmpty { throw Script.Malformed("\(folder): there is no *\(suffix)") }
-        return try paths.map { path in
-            let text = String(decoding: try readFile("\(repositoryRoot())/\(path)"), as: UTF8.self)
-            let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-            return SourceFile(path: path, lines: lines.map(String.init))
-        }
+        return try paths.map(SourceFile.init(reading:))
     }
 
     static func swift() throws -> [SourceFile] {

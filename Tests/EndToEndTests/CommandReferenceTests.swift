@@ -1,0 +1,43 @@
+import Foundation
+import TestKit
+import Testing
+
+@Suite struct CommandReferenceTests {
+    /// The part of ArgumentParser's JSON description that names the commands.
+    private struct Command: Decodable {
+        let commandName: String
+        let shouldDisplay: Bool?
+        let subcommands: [Command]?
+
+        /// The words that invoke this command and each visible one below it.
+        var paths: [[String]] {
+            guard shouldDisplay != false, commandName != "help" else { return [] }
+            return [[commandName]] + (subcommands ?? []).flatMap(\.paths).map { [commandName] + $0 }
+        }
+    }
+
+    private struct Tool: Decodable {
+        let command: Command
+    }
+
+    @Test func `the reference has the help of every command`() async throws {
+        let json = try await output(of: ["etcd-operator", "--experimental-dump-help"])
+        let tool = try JSONDecoder().decode(Tool.self, from: Data(json.utf8))
+        var sections: [[String]] = []
+        for path in tool.command.paths {
+            let help = try await output(of: path + ["--help"])
+            sections.append(["### \(path.joined(separator: " "))", "", "```text", help, "```"])
+        }
+        try expectReference(section: "commands", toBe: Array(sections.joined(separator: [""])))
+    }
+
+    private func output(of words: [String]) async throws -> String {
+        let outcome = try await Program.run(
+            "\(builtPrograms())/\(words[0])",
+            Array(words.dropFirst()),
+            environment: ["COLUMNS": "100"]
+        )
+        #expect(outcome.status == 0, "\(words): \(outcome.errors)")
+        return outcome.output.trimmingCharacters(in: .newlines)
+    }
+}

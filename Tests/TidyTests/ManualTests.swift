@@ -1,0 +1,51 @@
+import TestKit
+import Testing
+
+/// The manual's links resolve, and it lists the reasons that the source has.
+@Suite struct ManualTests {
+    private func pages() throws -> [SourceFile] {
+        try SourceTree.files(in: "Sources/Docs.docc", endingIn: ".md")
+            + [SourceFile(reading: "README.md")]
+    }
+
+    @Test func `every relative link names a file and one of its headings`() throws {
+        for page in try pages() {
+            let directory = page.path.split(separator: "/").dropLast().map { "\($0)/" }.joined()
+            let text = page.lines.joined(separator: "\n")
+            for link in text.matches(of: /\]\(([^):#]*)(?:#([^)]+))?\)/) {
+                let target = try SourceFile(
+                    reading: link.1.isEmpty ? page.path : directory + link.1
+                )
+                guard let anchor = link.2 else { continue }
+                #expect(anchors(of: target).contains(String(anchor)), "\(page.path): \(link.0)")
+            }
+        }
+    }
+
+    @Test func `the page of reasons lists every reason in the source`() throws {
+        let page = try SourceFile(reading: "Sources/Docs.docc/Reasons.md").lines.joined()
+        let listed = Set(page.split(separator: "`"))
+        // CamelCase words that are not reasons: systemd settings, gRPC codes, status values.
+        let others: Set<Substring> = [
+            "Canceled", "Delegate", "KillMode", "PermissionDenied", "Restart", "Unauthenticated",
+            "Unavailable", "Unknown", "Unreadable",
+        ]
+        let files = try ["Planning", "Operator"].flatMap {
+            try SourceTree.files(in: "Sources/\($0)", endingIn: ".swift")
+        }
+        for file in files where !file.path.hasSuffix("Step+Kind.swift") {
+            for word in file.lines.joined().matches(of: /"([A-Z][a-z][A-Za-z]*)"/).map(\.1)
+            where !others.contains(word) {
+                #expect(listed.contains(word), "\(file.path): \(word)")
+            }
+        }
+    }
+
+    private func anchors(of page: SourceFile) -> [String] {
+        page.lines.filter { $0.hasPrefix("#") }.map { heading in
+            heading.lowercased().drop { $0 == "#" || $0 == " " }
+                .filter { $0.isLetter || $0.isNumber || $0 == " " || $0 == "-" }
+                .replacing(" ", with: "-")
+        }
+    }
+}
