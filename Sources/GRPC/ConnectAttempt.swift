@@ -89,7 +89,7 @@ struct ConnectAttempt: Sendable {
         switch error {
         case let error as NoGreeting: "HTTP/2 handshake failed: \(error.reason)"
         case ChannelError.connectTimeout:
-            "timed out after \(Double(configuration.connectTimeout.nanoseconds) / 1e9) s"
+            "timed out after \(Double(configuration.connectTimeout.nanoseconds) / 1e9)s"
         case let error as NIOConnectionError:
             error.connectionErrors.first.map { "\($0.error)" }
                 ?? error.dnsAError.map { "\($0)" } ?? error.dnsAAAAError.map { "\($0)" }

@@ -164,7 +164,7 @@ import Testing
                 configuration: configuration
             )
         }
-        #expect(error?.reason == "timed out after 0.15 s")
+        #expect(error?.reason == "timed out after 0.15s")
         try await listener.close().get()
     }
 }

@@ -52,7 +52,7 @@ package struct MemberTools: RecoveryTools {
     }
 
     /// A real etcd applies its log only while it runs. Before, all of it is taken for committed,
-    /// since etcd drops what is not (decision 0012). Its URLs are known to nobody.
+    /// since etcd drops what is not. Its URLs are known to nobody.
     private func force(
         _ etcd: String,
         _ copy: SurvivorCopy
