@@ -3,7 +3,7 @@ import Synchronization
 import TestKit
 import Testing
 
-/// Lets only so many tests run at a time, each with its cases one after the other (decision 0008).
+/// Lets only so many tests run at a time, each with its cases one after the other.
 /// The wait for a turn does not count towards a test's time limit.
 struct Turns: SuiteTrait, TestTrait, TestScoping {
     /// A scenario waits most of its time, so there are more of them than processors.
@@ -26,7 +26,14 @@ struct Turns: SuiteTrait, TestTrait, TestScoping {
         performing function: @concurrent @Sendable () async throws -> Void
     ) async throws {
         await Self.take()
-        defer { Self.pass() }
+        let start = ContinuousClock.now
+        defer {
+            // The runner's own figure includes the wait for a turn. `.ci/test` reads this line.
+            let seconds = (ContinuousClock.now - start).components.seconds
+            let file = test.sourceLocation.fileName.replacing(".swift", with: "")
+            print("scenario took \(seconds) seconds: \(file) \(test.name)")
+            Self.pass()
+        }
         try await ParallelizationTrait.serialized.provideScope(
             for: test,
             testCase: testCase,
