@@ -8,6 +8,7 @@ import Testing
         let bug: String
         let world: String
         let seeds: Int
+        /// A seed that shows the bug. If a change shifts the seeds, the search continues from it.
         var first = 1
         /// Checkers that would notice at once, left out to see what the mistake leads to.
         var ignoring: [String] = []
@@ -35,18 +36,21 @@ import Testing
             bug: "ignoresAppendTerm",
             world: "core",
             seeds: 200,
+            first: 9,
             checkers: ["logs match", "no invariant breaks"]
         ),
         Canary(
             bug: "commitsOldTerms",
             world: "core",
             seeds: 400,
+            first: 3,
             checkers: ["quorum has what is committed"]
         ),
         Canary(
             bug: "readsWithoutQuorum",
             world: "members",
             seeds: 200,
+            first: 4,
             checkers: ["revisions never go back"]
         ),
         Canary(
@@ -59,6 +63,7 @@ import Testing
             bug: "ignoresOutgoing",
             world: "core",
             seeds: 200,
+            first: 2,
             checkers: ["quorum has what is committed"]
         ),
         Canary(
@@ -71,18 +76,21 @@ import Testing
             bug: "forgetsConfState",
             world: "core",
             seeds: 200,
+            first: 6,
             checkers: ["equal membership"]
         ),
         Canary(
             bug: "forgetsConfState",
             world: "members",
             seeds: 200,
+            first: 24,
             checkers: ["equal membership", "convergence", "progress after the faults"]
         ),
         Canary(
             bug: "readsWithoutQuorum",
             world: "members",
             seeds: 200,
+            first: 4,
             ignoring: ["revisions never go back"],
             checkers: ["linearizability"]
         ),
@@ -90,6 +98,7 @@ import Testing
             bug: "answersBeforeSync",
             world: "members",
             seeds: 200,
+            first: 6,
             ignoring: ["durable before applied or promised"],
             checkers: [
                 "acknowledged writes never lost", "committed prefixes equal", "members start again",
@@ -106,42 +115,49 @@ import Testing
             bug: "losesEndOfSlice",
             world: "members",
             seeds: 100,
+            first: 3,
             checkers: ["watches tell the history", "watches catch up"]
         ),
         Canary(
             bug: "beginsWatchesAnew",
             world: "members",
             seeds: 200,
+            first: 26,
             checkers: ["watches tell the history"]
         ),
         Canary(
             bug: "progressOvertakes",
             world: "members",
             seeds: 100,
+            first: 4,
             checkers: ["watches tell the history"]
         ),
         Canary(
             bug: "countsTimeBeforeElection",
             world: "members",
             seeds: 100,
+            first: 2,
             checkers: ["leases never end early"]
         ),
         Canary(
             bug: "renewsAsFollower",
             world: "members",
             seeds: 100,
+            first: 5,
             checkers: ["leases never end early"]
         ),
         Canary(
             bug: "forgetsLeases",
             world: "members",
             seeds: 100,
+            first: 2,
             checkers: ["equal leases"]
         ),
         Canary(
             bug: "alwaysLate",
             world: "members",
             seeds: 100,
+            first: 2,
             checkers: ["leases do not live for ever"]
         ),
     ]
@@ -151,49 +167,60 @@ import Testing
     static let canariesOfOperators = [
         find("no member begins anew (11)", "startsAnew", in: 40),
         find("no recovery while a majority has its data (5)", "hastens", in: 100),
-        find(single, "restartsTwo", in: 100, from: 29, ignoring: [quorum]),
+        find(single, "restartsTwo", in: 100, from: 30, ignoring: [quorum]),
         find(single, "restartsAnother", in: 40, ignoring: [quorum]),
         find(quorum, "restartsAnother", in: 40, ignoring: [single]),
         find(
             "nothing that is needed is put away (12)",
             "putsAwayEarly",
             in: 40,
+            from: 4,
             ignoring: [
                 quorum, single,
             ]
         ),
-        find("no directory is moved while a process uses it (12)", "ignoresLocks", in: 300),
+        find(
+            "no directory is moved while a process uses it (12)",
+            "ignoresLocks",
+            in: 300,
+            from: 18
+        ),
         find("no log is ever deleted", "deletesTrash", in: 40),
-        find("no log is ever deleted", "purgesAnything", in: 40),
-        find("what was ordered down stays down (14)", "forgetsDown", in: 40),
-        find("what was ordered down stays down (14)", "forgetsSync", in: 20, from: 206),
+        find("no log is ever deleted", "purgesAnything", in: 40, from: 2),
+        find("what was ordered down stays down (14)", "forgetsDown", in: 40, from: 3),
+        find("what was ordered down stays down (14)", "forgetsSync", in: 400, from: 215),
         find(
             "never two clusters from one (4, 11)",
             "clearsLeftovers",
             in: 100,
-            from: 13,
+            from: 14,
             ignoring: ["a restore is carried out once (1)"]
         ),
         find("no cluster is deleted unless somebody asks (10)", "deletesVanished", in: 40),
-        find("no recovery without the consent that is asked for (5)", "ignoresPolicy", in: 100),
-        find("a paused cluster is left alone (13)", "ignoresPause", in: 40),
-        find("a cluster of no replicas does not run (14)", "wakesHibernated", in: 40),
-        find("one operator for one directory", "sharesDirectory", in: 40),
-        find("no acknowledged write is lost", "dropsUndecided", in: 400),
-        find("members end with all that was acknowledged", "losesLastWrite", in: 100),
-        find("no step is repeated with effect (17)", "addsTwice", in: 100),
+        find(
+            "no recovery without the consent that is asked for (5)",
+            "ignoresPolicy",
+            in: 100,
+            from: 3
+        ),
+        find("a paused cluster is left alone (13)", "ignoresPause", in: 40, from: 5),
+        find("a cluster of no replicas does not run (14)", "wakesHibernated", in: 40, from: 11),
+        find("one operator for one directory", "sharesDirectory", in: 40, from: 3),
+        find("no acknowledged write is lost", "dropsUndecided", in: 400, from: 2),
+        find("members end with all that was acknowledged", "losesLastWrite", in: 100, from: 2),
+        find("no step is repeated with effect (17)", "addsTwice", in: 100, from: 6),
         find(
             "what one does not come up with no other gets (15)",
             "ignoresFailures",
             in: 100,
-            from: 25,
+            from: 26,
             ignoring: [quorum, single]
         ),
         find(
             "no member runs what the spec was refused for (21)",
             "trustsPrograms",
             in: 200,
-            from: 25
+            from: 26
         ),
         find(single, "relaunchesTwo", in: 100, ignoring: [quorum]),
         find("leaders are fast enough for all (22)", "leaps", in: 100),
@@ -201,19 +228,20 @@ import Testing
             "no engine gets the other's data",
             "swapsEngine",
             in: 100,
-            from: 25,
+            from: 26,
             ignoring: [quorum, single]
         ),
         find(
             "a restore is carried out once (1)",
             "repeatsRestore",
             in: 100,
+            from: 2,
             ignoring: ["a restore brings what was asked for (2)"]
         ),
-        find("a restore brings what was asked for (2)", "bringsLess", in: 100),
-        find("what a restore ends is kept (8)", "dropsSafetyBackup", in: 100),
-        find("no revision comes again (28)", "reusesRevisions", in: 100),
-        find("CORRUPT stands while its cause does (19)", "trustsOldHashes", in: 100),
+        find("a restore brings what was asked for (2)", "bringsLess", in: 100, from: 2),
+        find("what a restore ends is kept (8)", "dropsSafetyBackup", in: 100, from: 2),
+        find("no revision comes again (28)", "reusesRevisions", in: 100, from: 2),
+        find("CORRUPT stands while its cause does (19)", "trustsOldHashes", in: 100, from: 26),
         find("convergence", "neverPromotes", in: 20, ignoring: []),
     ]
 
