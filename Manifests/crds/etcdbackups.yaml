@@ -22,7 +22,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: A backup of an etcd cluster that is taken once.
+        description: EtcdBackup requests a one-time backup of an etcd cluster.
         required:
         - spec
         properties:
@@ -39,40 +39,40 @@ spec:
                 maxLength: 63
           spec:
             type: object
-            description: What it is a backup of.
+            description: The cluster to back up.
             properties:
               cluster:
                 type: string
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                 maxLength: 63
-                description: The name of an EtcdCluster in the same namespace, whose spec.backup says where backups go.
+                description: Name of an EtcdCluster in the same namespace. The backup is written to the store set in that cluster's spec.backup.
             required:
             - cluster
           status:
             type: object
-            description: What became of it.
+            description: Observed state of the backup.
             properties:
               phase:
                 type: string
-                description: One of Pending, Taken.
+                description: Phase of the backup. One of Pending, Taken.
               message:
                 type: string
-                description: What it waits for.
+                description: Why the backup is still pending.
               backup:
                 type: string
-                description: Its name in the store.
+                description: Name of the backup in the backup store.
               time:
                 type: string
                 format: date-time
-                description: When it was begun.
+                description: Time at which the backup started.
               revision:
                 type: integer
                 format: int64
-                description: The last revision that it holds.
+                description: Last revision included in the backup.
               size:
                 type: integer
                 format: int64
-                description: Bytes that it takes in the store.
+                description: Size of the backup in the store, in bytes.
     subresources:
       status: {}
     additionalPrinterColumns:

@@ -22,7 +22,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: 'An etcd cluster: what it should be like, and what it is like.'
+        description: EtcdCluster describes the desired and observed state of an etcd cluster.
         properties:
           apiVersion:
             type: string
@@ -37,71 +37,71 @@ spec:
                 maxLength: 52
           spec:
             type: object
-            description: What the cluster should be like. Every field has a default.
+            description: Desired state of the cluster. Every field has a default.
             properties:
               replicas:
                 type: integer
                 format: int64
                 minimum: 0
                 maximum: 9
-                description: 'Voting members wanted. Odd numbers are best: 3 survive the loss of one member, 5 of two. 0 stops all members and keeps their data.'
+                description: 'Desired number of voting members. Use an odd number: 3 members tolerate one failure, 5 tolerate two. 0 stops all members and keeps their data.'
                 default: 3
               engine:
                 type: object
-                description: What runs as a member.
+                description: The etcd implementation that members run.
                 properties:
                   type:
                     type: string
                     enum:
                     - embedded
                     - etcd
-                    description: 'embedded: the etcd-compatible member that comes with the operator. etcd: an upstream etcd binary.'
+                    description: Engine type. embedded runs the etcd-compatible etcd-member binary shipped with the operator. etcd runs an upstream etcd binary.
                     default: embedded
                   embedded:
                     type: object
-                    description: 'For type embedded: the member that comes with the operator.'
+                    description: Options for type embedded, which runs the etcd-member binary shipped with the operator.
                     properties:
                       compatibility:
                         type: string
                         enum:
                         - "3.5"
-                        description: The minor version of etcd that members announce to clients and peers.
+                        description: The etcd minor version that members report to clients and peers.
                         default: "3.5"
                   etcd:
                     type: object
-                    description: 'For type etcd: upstream etcd.'
+                    description: Options for type etcd, which runs an upstream etcd binary.
                     properties:
                       version:
                         type: string
                         pattern: ^[0-9]{1,4}(\.[0-9]{1,4}){1,2}$
                         maxLength: 14
-                        description: The version that the program must have, 3.5.1 or any of 3.5. Change it when you install another one at the same path.
+                        description: 'Version that the binary must report: an exact release such as 3.5.1, or 3.5 for any patch release. Change it after installing another version at the same path.'
                       binary:
                         type: string
                         pattern: ^[^\x00]+$
                         maxLength: 4095
-                        description: The etcd program, such as /usr/bin/etcd. A relative path starts at the file's folder.
+                        description: Path to the etcd binary, such as /usr/bin/etcd. A relative path is resolved against the directory of the spec file.
                 default:
                   type: embedded
                 x-kubernetes-validations:
                 - rule: self.type == 'embedded' || !has(self.embedded)
-                  message: embedded is for type embedded
+                  message: embedded may only be set when type is embedded
                 - rule: self.type == 'etcd' || !has(self.etcd)
-                  message: etcd is for type etcd
+                  message: etcd may only be set when type is etcd
                 - rule: self.type != 'etcd' || (has(self.etcd) && has(self.etcd.binary))
-                  message: 'etcd.binary is required for type etcd: the path of an etcd program'
+                  message: etcd.binary is required when type is etcd
               adopt:
                 type: object
-                description: A cluster that somebody else has started on this machine, and that becomes this one. Members of ours join it, one at a time, and one of the others leaves for each.
+                description: Adopts an unmanaged etcd cluster that is running on this machine. Managed members join one at a time, and one unmanaged member is removed for each.
                 properties:
                   endpoint:
                     type: string
                     pattern: ^http://[a-z0-9.-]{1,253}:[0-9]{1,5}$
                     maxLength: 266
-                    description: The client URL of any of its members; the others are found by it.
+                    description: Client URL of any member of the cluster to adopt. The other members are discovered through it.
               storage:
                 type: object
-                description: Where and how much a member stores.
+                description: Location and size limit of each member's data.
                 properties:
                   quota:
                     anyOf:
@@ -112,7 +112,7 @@ spec:
                     maximum: 137438953472
                     pattern: ^([0-9]+(\.[0-9]+)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$
                     maxLength: 32
-                    description: How large a member's database may grow before it accepts no more writes.
+                    description: Maximum size of a member's database. The cluster rejects writes once it is exceeded.
                     default: 8Gi
                     x-kubernetes-validations:
                     - rule: type(self) == int || (quantity(self).compareTo(quantity('16Mi')) >= 0 && quantity(self).compareTo(quantity('128Gi')) <= 0)
@@ -125,18 +125,18 @@ spec:
                       pattern: ^[^\x00]+$
                       maxLength: 4095
                     x-kubernetes-list-type: set
-                    description: Folders on different disks that members are spread over, so that a disk that is lost takes few of them with it. They must be there; better below a mount point than the mount point itself. Without any, members store in the state directory. Members on one disk give no disk redundancy.
+                    description: Directories on separate disks to spread the members across, so that a disk failure affects as few members as possible. They must already exist; prefer a subdirectory of a mount point to the mount point itself. Defaults to the state directory. Members that share a disk have no disk redundancy.
                 default: {}
               settings:
                 type: object
-                description: How members behave.
+                description: etcd settings applied to every member.
                 properties:
                   heartbeatInterval:
                     type: string
                     pattern: ^(0|([0-9]+(\.[0-9]{1,3})?d)?([0-9]+(\.[0-9]{1,3})?h)?([0-9]+(\.[0-9]{1,3})?m)?([0-9]+(\.[0-9]{1,3})?s)?([0-9]+ms)?)$
                     minLength: 1
                     maxLength: 32
-                    description: How often a leader shows that it lives; about the round-trip time between members.
+                    description: Interval between leader heartbeats. Set it to about the round-trip time between members.
                     default: 100ms
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''5ms'') && time <= duration(''10s'')))'
@@ -146,7 +146,7 @@ spec:
                     pattern: ^(0|([0-9]+(\.[0-9]{1,3})?d)?([0-9]+(\.[0-9]{1,3})?h)?([0-9]+(\.[0-9]{1,3})?m)?([0-9]+(\.[0-9]{1,3})?s)?([0-9]+ms)?)$
                     minLength: 1
                     maxLength: 32
-                    description: How long members do without a leader before they elect another; at least five heartbeat intervals.
+                    description: How long a follower waits without hearing from the leader before it starts an election. Must be at least five times heartbeatInterval.
                     default: 1s
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''50ms'') && time <= duration(''50s'')))'
@@ -156,7 +156,7 @@ spec:
                     format: int64
                     minimum: 1
                     maximum: 1000000000
-                    description: Applied log entries between two snapshots of the log.
+                    description: Number of applied Raft log entries between snapshots.
                     default: 10000
                   maxRequestBytes:
                     anyOf:
@@ -167,14 +167,14 @@ spec:
                     maximum: 67108864
                     pattern: ^([0-9]+(\.[0-9]+)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$
                     maxLength: 32
-                    description: The largest request that a member accepts from a client.
+                    description: Maximum size of a client request.
                     default: 1.5Mi
                     x-kubernetes-validations:
                     - rule: type(self) == int || (quantity(self).compareTo(quantity('4Ki')) >= 0 && quantity(self).compareTo(quantity('64Mi')) <= 0)
                       message: must be a number of bytes from 4Ki to 64Mi, such as 8Gi, 1.5Mi or 500M
                   autoCompaction:
                     type: object
-                    description: When members drop old history without anybody asking for it. Who writes much and never compacts fills the quota with history.
+                    description: Automatic compaction of the key history. Without compaction, the history of a write-heavy cluster eventually fills the storage quota.
                     properties:
                       mode:
                         type: string
@@ -182,14 +182,14 @@ spec:
                         - Disabled
                         - Periodic
                         - Revision
-                        description: 'Disabled: clients see to it, as Kubernetes does. Periodic: what is older than retention goes. Revision: all but the last revisions go.'
+                        description: Compaction mode. Disabled leaves compaction to clients, such as the Kubernetes API server. Periodic discards history older than retention. Revision keeps only the number of revisions set in revisions.
                         default: Disabled
                       retention:
                         type: string
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                         minLength: 1
                         maxLength: 32
-                        description: 'For mode Periodic: how long history is kept.'
+                        description: How long history is kept in mode Periodic.
                         default: 1h
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''8760h'')))'
@@ -199,7 +199,7 @@ spec:
                         format: int64
                         minimum: 1
                         maximum: 1000000000000
-                        description: 'For mode Revision: how many revisions are kept.'
+                        description: Number of revisions kept in mode Revision.
                         default: 10000
                     default: {}
                   extraArgs:
@@ -208,12 +208,12 @@ spec:
                     additionalProperties:
                       type: string
                       maxLength: 4096
-                    description: 'Further flags of the member, by name without dashes: {max-txn-ops: "256"}. Flags that the operator sets itself are refused.'
+                    description: 'Additional member flags, keyed by name without the leading dashes, such as {max-txn-ops: "256"}. Flags that the operator manages are rejected.'
                     x-kubernetes-validations:
                     - rule: self.all(name, size(name) <= 63 && name.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$'))
-                      message: every name must be a flag's name without dashes in front, such as max-txn-ops
+                      message: every key must be a flag name without leading dashes, such as max-txn-ops
                     - rule: self.all(name, !name.startsWith('discovery-') && !(name in ['advertise-client-urls', 'auth-token', 'auto-compaction-mode', 'auto-compaction-retention', 'auto-tls', 'cert-file', 'client-cert-auth', 'client-crl-file', 'compatibility', 'config-file', 'data-dir', 'discovery', 'discovery-srv', 'election-timeout', 'force-new-cluster', 'heartbeat-interval', 'initial-advertise-peer-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'key-file', 'listen-client-http-urls', 'listen-client-urls', 'listen-peer-urls', 'log-outputs', 'max-request-bytes', 'name', 'peer-auto-tls', 'peer-cert-file', 'peer-client-cert-auth', 'peer-crl-file', 'peer-key-file', 'peer-trusted-ca-file', 'quota-backend-bytes', 'snapshot-count', 'strict-reconfig-check', 'trusted-ca-file', 'wal-dir']))
-                      message: flags that the operator sets, or that need its support, are refused
+                      message: must not contain flags that the operator manages or does not support
                 default:
                   heartbeatInterval: 100ms
                   electionTimeout: 1s
@@ -222,20 +222,20 @@ spec:
                   message: electionTimeout must be at least five times heartbeatInterval
               network:
                 type: object
-                description: Where members listen.
+                description: Address and ports that members listen on.
                 properties:
                   address:
                     type: string
                     pattern: ^(22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)(\.(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])){3}$
                     maxLength: 15
-                    description: The address of this machine on which members listen for clients and for each other.
+                    description: IP address of this machine that members listen on for client and peer traffic.
                     default: 127.0.0.1
                   basePort:
                     type: integer
                     format: int64
                     minimum: 0
                     maximum: 65500
-                    description: 'The first of the twenty ports that members listen on, two for each at a time. 0: a free block is picked once and kept.'
+                    description: First port of the block of 20 ports reserved for the cluster. Each member uses two. If 0, the operator picks a free block once and keeps it.
                     default: 0
                     x-kubernetes-validations:
                     - rule: self == 0 || self >= 1024
@@ -243,24 +243,24 @@ spec:
                 default: {}
               auth:
                 type: object
-                description: Users and passwords of etcd.
+                description: Credentials for a cluster that has etcd authentication enabled.
                 properties:
                   credentialsFile:
                     type: string
                     pattern: ^[^\x00]+$
                     maxLength: 4095
-                    description: 'A file that only its owner may read, with one line NAME:PASSWORD: a user with the role root, who the operator is to an etcd with `auth enable`. Without it such members are only started and watched. A new password goes there right after it was changed.'
+                    description: Path to a file with one line, NAME:PASSWORD, for an etcd user with the root role. Only the file's owner may have read access. The operator authenticates as this user after `etcdctl auth enable`; without it, the operator can only start and monitor such members. Update the file immediately after changing the password.
                 default: {}
               healing:
                 type: object
-                description: When a member counts as failed, and what is done about it.
+                description: Failure detection and automatic repair.
                 properties:
                   unhealthyAfter:
                     type: string
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                     minLength: 1
                     maxLength: 32
-                    description: How long a member must fail its health checks before it counts as unhealthy. While a majority serves without it, it is then restarted, once.
+                    description: How long a member must fail health checks before it is considered unhealthy. It is then restarted once, provided that a majority is healthy without it.
                     default: 1m
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''1h'')))'
@@ -270,7 +270,7 @@ spec:
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                     minLength: 1
                     maxLength: 32
-                    description: How long a member must have been unable to serve before another takes its place. One whose data is lost or damaged is replaced at once.
+                    description: How long a member must be unavailable before it is replaced. A member whose data is lost or corrupt is replaced immediately.
                     default: 5m
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''24h'')))'
@@ -280,14 +280,14 @@ spec:
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                     minLength: 1
                     maxLength: 32
-                    description: How long a new member may take without any progress before it is given up and another one is tried.
+                    description: How long a new member may make no progress before it is removed and another one is added instead.
                     default: 10m
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''10s'') && time <= duration(''24h'')))'
                       message: must be a duration from 10s to 1d in whole seconds, such as 100ms or 1m30s
                   quorumLoss:
                     type: object
-                    description: When the data of a majority of the members is lost for good.
+                    description: Recovery after a majority of the members have permanently lost their data.
                     properties:
                       policy:
                         type: string
@@ -295,14 +295,14 @@ spec:
                         - Automatic
                         - Manual
                         - Never
-                        description: 'Automatic: the cluster is built anew from the survivor that knows most. Manual: the same, when you say so. Never: nothing is done.'
+                        description: Recovery policy. Automatic rebuilds the cluster from the most up-to-date surviving member. Manual does so only when you set the annotation etcd-operator.dev/recover-cluster to the cluster ID. Never disables recovery.
                         default: Automatic
                       after:
                         type: string
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                         minLength: 1
                         maxLength: 32
-                        description: How long the majority must have been lost before.
+                        description: How long the majority must have been lost before recovery begins.
                         default: 2m
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''24h'')))'
@@ -310,7 +310,7 @@ spec:
                     default: {}
                   dataLoss:
                     type: object
-                    description: When the data of all members is lost for good, and there are backups.
+                    description: Restore from backup after all members have permanently lost their data.
                     properties:
                       policy:
                         type: string
@@ -318,14 +318,14 @@ spec:
                         - Automatic
                         - Manual
                         - Never
-                        description: 'Automatic: the cluster is put back to its newest backup, and so is one whose files are lost with all that the operator knew of it. Manual: the same, when you say so with spec.restore. Never: nothing is done; a new cluster begins empty.'
+                        description: Restore policy. Automatic restores the latest backup, even if the cluster record was lost along with the data. Manual restores only when you set spec.restore. Never does not restore, and a new cluster starts empty.
                         default: Automatic
                       after:
                         type: string
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                         minLength: 1
                         maxLength: 32
-                        description: How long all data must have been lost before.
+                        description: How long all data must have been lost before the restore begins.
                         default: 2m
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''24h'')))'
@@ -339,17 +339,17 @@ spec:
                   message: replaceAfter must be at least unhealthyAfter
               maintenance:
                 type: object
-                description: What is done now and then, though nothing has failed.
+                description: 'Periodic maintenance: defragmentation and consistency checks.'
                 properties:
                   defragment:
                     type: object
-                    description: When a member's database is written anew to give back free space, one member after the other. Both thresholds must be exceeded.
+                    description: Scheduled defragmentation, which reclaims free space in the database file, one member at a time. A member is defragmented only if both thresholds are exceeded.
                     properties:
                       schedule:
                         type: string
                         pattern: ^(|@(hourly|daily|midnight|weekly|monthly|yearly|annually)|(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)* +(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)$
                         maxLength: 256
-                        description: 'When members are looked at, as a cron expression in UTC: minute, hour, day of the month, month, day of the week. Empty: never.'
+                        description: When to check the members against the thresholds, as a cron expression in UTC (minute, hour, day of month, month, day of week). If empty, scheduled defragmentation is disabled.
                         default: ""
                       freeSpaceAbove:
                         anyOf:
@@ -360,7 +360,7 @@ spec:
                         maximum: 137438953472
                         pattern: ^([0-9]+(\.[0-9]+)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$
                         maxLength: 32
-                        description: How much of a database's file must be free.
+                        description: Defragment only if the free space in the database file exceeds this size.
                         default: 200Mi
                         x-kubernetes-validations:
                         - rule: type(self) == int || (quantity(self).compareTo(quantity('0')) >= 0 && quantity(self).compareTo(quantity('128Gi')) <= 0)
@@ -369,7 +369,7 @@ spec:
                         type: number
                         minimum: 0
                         maximum: 1
-                        description: Which share of a database's file must be free, from 0 to 1.
+                        description: Defragment only if the free space exceeds this fraction of the database file, from 0 to 1.
                         default: 0.45
                     default: {}
                   hashCheck:
@@ -381,7 +381,7 @@ spec:
                     maximum: 0
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                     maxLength: 32
-                    description: 'How often the members'' data are compared, by a hash at a revision that all of them have. 0: never.'
+                    description: Interval between consistency checks, which compare the members' data hashes at a common revision. 0 disables them.
                     default: 10m
                     x-kubernetes-validations:
                     - rule: 'type(self) == int || [(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, time == duration(''0s'') || (time >= duration(''10s'') && time <= duration(''24h'')))'
@@ -389,110 +389,110 @@ spec:
                 default: {}
               upgrade:
                 type: object
-                description: What comes before members get another version of etcd.
+                description: Precautions taken before members are upgraded to another etcd version.
                 properties:
                   backupFirst:
                     type: string
                     enum:
                     - Required
                     - Never
-                    description: 'What comes before an edit of spec.engine, spec.network or spec.restartedAt reaches the members. Required: a backup that was taken after the edit, where there is a store. Never: nothing, which also helps where the store fails and the edit cannot wait.'
+                    description: Whether to take a backup before rolling out a change to spec.engine, spec.network or spec.restartedAt. Required waits for a backup taken after the change, if a backup store is configured. Never skips the backup; use it when the backup store is failing and the change cannot wait.
                     default: Required
                 default: {}
               paused:
                 type: boolean
-                description: 'true: the operator watches and reports, and changes nothing.'
+                description: If true, the operator keeps reporting status but makes no changes to the cluster.
                 default: false
               restartedAt:
                 type: string
                 maxLength: 4096
-                description: 'Any text, most often the time. Another one restarts all members, with the engine''s program as it is installed by then: `etcd-operator rollout restart` writes it.'
+                description: Arbitrary string, usually a timestamp. Changing it restarts all members with the currently installed engine binary. Set by `etcd-operator rollout restart`.
               deletionPolicy:
                 type: string
                 enum:
                 - Retain
                 - Delete
-                description: 'What happens when the spec disappears. Retain: members run on, data stays. Delete: after a delay members are stopped and their data goes to the trash.'
+                description: What happens to the cluster when its spec is removed. Retain leaves the members running and keeps their data. Delete stops the members after a grace period and moves their data to the trash.
                 default: Retain
               backup:
                 type: object
-                description: When backups are taken, where they go and how long they stay.
+                description: Backup schedule, store and retention.
                 properties:
                   schedule:
                     type: string
                     pattern: ^(|@(hourly|daily|midnight|weekly|monthly|yearly|annually)|(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)* +(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)$
                     maxLength: 256
-                    description: 'When a backup is taken, as a cron expression: minute, hour, day of the month, month, day of the week. Empty: only with `etcd-operator backup create`. The first one is taken as soon as the cluster serves. One that was missed is taken once, as soon as that is possible.'
+                    description: When to take full backups, as a cron expression (minute, hour, day of month, month, day of week). The first backup is taken as soon as the cluster is available. After missed runs, one backup is taken as soon as possible. If empty, take backups with `etcd-operator backup create`.
                     default: ""
                   timeZone:
                     type: string
                     pattern: ^[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}$
                     maxLength: 64
-                    description: By whose clocks the schedule goes. What falls into an hour that is left out in spring comes right after it, and the hour that comes twice in autumn counts once, unless the schedule is for every hour.
+                    description: IANA time zone of the schedule. A run in the hour skipped by daylight saving time happens right after that hour. A run in the repeated hour happens once, unless the schedule covers every hour.
                     default: UTC
                   store:
                     type: object
-                    description: 'Where backups go: a file store or s3.'
+                    description: Where backups are stored. Set either file or s3.
                     properties:
                       file:
                         type: object
-                        description: A folder, best on another disk or another machine's.
+                        description: Stores backups in a directory, ideally on another disk or a network file system.
                         properties:
                           path:
                             type: string
                             pattern: ^[^\x00]+$
                             maxLength: 4095
-                            description: The folder. It is made if the one above it is there. A relative path starts at the file's folder.
+                            description: Directory to store backups in. It is created if its parent exists. A relative path is resolved against the directory of the spec file.
                         x-kubernetes-validations:
                         - rule: has(self.path)
-                          message: a file store needs a path
+                          message: path is required
                       s3:
                         type: object
-                        description: A bucket of S3, or of a store that speaks like it.
+                        description: Stores backups in a bucket of Amazon S3 or an S3-compatible service.
                         properties:
                           bucket:
                             type: string
                             maxLength: 4096
-                            description: The bucket's name.
+                            description: Name of the bucket.
                           prefix:
                             type: string
                             maxLength: 4096
-                            description: What the names of all objects begin with, such as clusters/etcd.
+                            description: Prefix for all object keys, such as clusters/etcd.
                           region:
                             type: string
                             maxLength: 4096
-                            description: The bucket's region; us-east-1 where a store knows none.
+                            description: Region of the bucket. Use us-east-1 if the service has no regions.
                           endpoint:
                             type: string
                             pattern: ^https?://[A-Za-z0-9.:\[\]-]{1,260}$
                             maxLength: 268
-                            description: Where the store is, such as https://minio.example.com:9000; AWS without it.
+                            description: URL of the S3 service, such as https://minio.example.com:9000. Defaults to AWS.
                           addressing:
                             type: string
                             enum:
                             - Path
                             - VirtualHost
-                            description: 'Where the bucket''s name stands: in the path (so without this), or before the host''s.'
+                            description: S3 addressing style. Path (the default) puts the bucket name in the URL path. VirtualHost puts it in the host name.
                           caFile:
                             type: string
                             pattern: ^[^\x00]+$
                             maxLength: 4095
-                            description: A file with the certificates that the store's is checked against, in PEM; the system's without it.
+                            description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
                           credentialsFile:
                             type: string
                             pattern: ^[^\x00]+$
                             maxLength: 4095
-                            description: A file like ~/.aws/credentials, of which profile default counts. Without it AWS_ACCESS_KEY_ID and its companions, a web identity, or what the container or the machine gives.
+                            description: Path to a file in the format of ~/.aws/credentials; its default profile is used. If unset, credentials come from AWS_ACCESS_KEY_ID and related environment variables, a web identity token, or the container or instance metadata service.
                         x-kubernetes-validations:
                         - rule: has(self.bucket) && has(self.region) && self.bucket != '' && self.region != ''
-                          message: an s3 store needs a bucket and a region
+                          message: bucket and region are required
                     default: {}
                     x-kubernetes-validations:
                     - rule: '!has(self.file) || !has(self.s3)'
-                      message: 'a backup goes to one store: file or s3'
+                      message: file and s3 are mutually exclusive
                   retention:
                     type: object
-                    description: Which backups stay. The newest always do.
+                    description: Which backups to keep. The most recent backups are always kept.
                     properties:
                       policy:
                         type: string
@@ -500,21 +500,21 @@ spec:
                         - Exponential
                         - KeepLast
                         - Window
-                        description: 'Exponential: the last of each of 24 hours, 7 days and 4 weeks. KeepLast: so many. Window: all of the last while.'
+                        description: Retention policy. Exponential keeps the latest backup from each of the last 24 hours, 7 days and 4 weeks. KeepLast keeps the number of backups set in keepLast. Window keeps all backups needed to cover the period set in window.
                         default: Exponential
                       keepLast:
                         type: integer
                         format: int64
                         minimum: 3
                         maximum: 10000
-                        description: 'For policy KeepLast: how many.'
+                        description: Number of backups to keep with policy KeepLast.
                         default: 7
                       window:
                         type: string
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                         minLength: 1
                         maxLength: 32
-                        description: 'For policy Window: for how long.'
+                        description: How long to keep backups with policy Window.
                         default: "30d"
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1h'') && time <= duration(''87600h'')))'
@@ -522,17 +522,17 @@ spec:
                     default: {}
                   encryption:
                     type: object
-                    description: Keys that backups are sealed with.
+                    description: Encryption of backups.
                     properties:
                       keyFile:
                         type: string
                         pattern: ^[^\x00]+$
                         maxLength: 4095
-                        description: 'A file with 32 random bytes in Base64 on each line, made with `openssl rand -base64 32`. The first seals, all of them open: put a new one before the others to change it. Whoever loses them loses the backups.'
+                        description: Path to a file of encryption keys, one per line, each 32 random bytes in Base64 (`openssl rand -base64 32`). The first key encrypts new backups, and all keys are used to decrypt. To rotate, add a new key as the first line. Backups cannot be restored without their key.
                     default: {}
                   objectives:
                     type: object
-                    description: What BackupHealthy is measured against.
+                    description: Recovery objectives that the BackupHealthy condition is evaluated against.
                     properties:
                       rpo:
                         anyOf:
@@ -543,7 +543,7 @@ spec:
                         maximum: 0
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                         maxLength: 32
-                        description: 'How much may be lost: BackupHealthy is False while the newest backup is older, and whatever this says once a second one is due after it. 0: only then. With spec.backup.continuous it must be over twice flushInterval to hold.'
+                        description: Recovery point objective. BackupHealthy is False while the latest backup is older than this. Regardless of this value, it is also False once a second scheduled backup is due since the latest; 0 applies only that check. With spec.backup.continuous, set it to more than twice flushInterval.
                         default: 0s
                         x-kubernetes-validations:
                         - rule: 'type(self) == int || [(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, time == duration(''0s'') || (time >= duration(''10s'') && time <= duration(''8760h'')))'
@@ -557,7 +557,7 @@ spec:
                         maximum: 0
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                         maxLength: 32
-                        description: 'How long a restore may take: BackupHealthy is False after one that took longer, from its beginning until the cluster served. 0: any time.'
+                        description: Recovery time objective. BackupHealthy is False if the last restore took longer than this, measured from its start until the cluster was available. 0 means no limit.
                         default: 0s
                         x-kubernetes-validations:
                         - rule: 'type(self) == int || [(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, time == duration(''0s'') || (time >= duration(''1s'') && time <= duration(''8760h'')))'
@@ -565,18 +565,18 @@ spec:
                     default: {}
                   continuous:
                     type: object
-                    description: Saves every change as it happens, so that the cluster can go back to any moment.
+                    description: Continuous backup, which saves every change to a delta log for point-in-time restore.
                     properties:
                       enabled:
                         type: boolean
-                        description: Whether every change is saved between full backups. It needs a store, and a full backup to begin with, which is taken at once.
+                        description: If true, every change between full backups is saved to the delta log. Requires a backup store. The delta log starts from a full backup, which is taken immediately.
                         default: false
                       flushInterval:
                         type: string
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                         minLength: 1
                         maxLength: 32
-                        description: 'How often what has changed goes to the store: so much may be lost.'
+                        description: How often buffered changes are written to the backup store. Changes made since the last flush can be lost.
                         default: 10s
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''1h'')))'
@@ -590,7 +590,7 @@ spec:
                         maximum: 67108864
                         pattern: ^([0-9]+(\.[0-9]+)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$
                         maxLength: 32
-                        description: Bytes of keys and values that go to the store before that time.
+                        description: Size of buffered keys and values that triggers a flush before flushInterval has elapsed.
                         default: 8Mi
                         x-kubernetes-validations:
                         - rule: type(self) == int || (quantity(self).compareTo(quantity('64Ki')) >= 0 && quantity(self).compareTo(quantity('64Mi')) <= 0)
@@ -598,143 +598,143 @@ spec:
                     default: {}
                   verify:
                     type: object
-                    description: Restores that nobody needs, to see whether there could be one.
+                    description: Restore drills, which check that backups can be restored without changing the cluster.
                     properties:
                       schedule:
                         type: string
                         pattern: ^(|@(hourly|daily|midnight|weekly|monthly|yearly|annually)|(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)* +(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)$
                         maxLength: 256
-                        description: 'When the newest backup and any other moment that can be gone back to are restored into a member that serves nobody, and compared with what was saved, as a cron expression. The first time is as soon as there is a backup. Empty: only with `etcd-operator backup verify --restore`.'
+                        description: When to run restore drills, as a cron expression. A drill restores the latest backup and one other restorable point in time into a temporary member, and compares the result with what was saved. The first drill runs as soon as a backup exists. If empty, run drills with `etcd-operator backup verify --restore`.
                         default: ""
                     default: {}
                 default:
                   schedule: ""
                 x-kubernetes-validations:
                 - rule: '!has(self.verify) || self.verify.schedule == '''' || (has(self.store) && (has(self.store.file) || has(self.store.s3)))'
-                  message: what is restored is in a store
+                  message: verify.schedule requires store.file or store.s3
                 - rule: self.schedule == '' || (has(self.store) && (has(self.store.file) || has(self.store.s3)))
-                  message: a schedule needs a store
+                  message: schedule requires store.file or store.s3
                 - rule: '!has(self.continuous) || !self.continuous.enabled || (has(self.store) && (has(self.store.file) || has(self.store.s3)))'
-                  message: changes are saved in a store
+                  message: continuous.enabled requires store.file or store.s3
               restore:
                 type: object
-                description: Puts the cluster back to a backup, once for each id. All members are stopped, what they hold is saved, and the cluster goes on from the backup under a new cluster id. A cluster that is not there yet begins with the backup.
+                description: Restores the cluster from a backup, once per id. The operator stops all members, saves their current data, and starts the cluster from the backup with a new cluster ID. A cluster that does not exist yet is bootstrapped from the backup.
                 properties:
                   id:
                     type: string
                     pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     maxLength: 63
-                    description: Any name, such as the day. It is carried out once; another one is another restore.
+                    description: Name of this restore, such as today's date. Each id is restored only once; change it to request another restore.
                   from:
                     type: object
-                    description: 'What to go on from: one of backup, file and url.'
+                    description: Source of the restore. Set exactly one of backup, file and url.
                     properties:
                       backup:
                         type: string
                         pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                         maxLength: 63
-                        description: 'A backup''s name as `etcd-operator backup list` shows it, or latest: the newest that can be reached, with all that spec.backup.continuous has saved since.'
+                        description: Name of a backup as shown by `etcd-operator backup list`, or latest for the most recent reachable backup plus all changes that spec.backup.continuous has saved since.
                       cluster:
                         type: string
                         pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(/[a-z0-9]([a-z0-9-]*[a-z0-9])?)?$
                         maxLength: 127
-                        description: Whose backup it is, as NAME or NAMESPACE/NAME; without this the cluster's own. It is looked for where the spec.backup of that one says, if this operator has it, and else where this one's says.
+                        description: Cluster that the backup belongs to, as NAME or NAMESPACE/NAME. Defaults to this cluster. If this operator manages that cluster, the backup is read from that cluster's backup store, and otherwise from this cluster's.
                       file:
                         type: string
                         pattern: ^[^\x00]+$
                         maxLength: 4095
-                        description: A snapshot file, as `etcdctl snapshot save` and `etcd-operator backup export` write it, or the data directory of a member that does not run.
+                        description: Path to a snapshot file written by `etcdctl snapshot save` or `etcd-operator backup export`, or to the data directory of a stopped member.
                       url:
                         type: string
                         pattern: ^https?://[!-~]+$
                         maxLength: 2000
-                        description: Where a snapshot file can be downloaded, such as a link that an object store has signed.
+                        description: URL to download a snapshot file from, such as a presigned object store URL.
                   to:
                     type: object
-                    description: A moment or a revision to go back to, where spec.backup.continuous was enabled.
+                    description: Point in time or revision to restore to. Requires that spec.backup.continuous was enabled at that point.
                     properties:
                       time:
                         type: string
                         pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,9})?([Zz]|[+-][0-9]{2}:[0-9]{2})$
                         maxLength: 35
-                        description: The cluster goes back to the last revision that was surely there at this time.
+                        description: Point in time to restore to. The cluster is restored to the last revision known to have existed at that time.
                       revision:
                         type: integer
                         format: int64
                         minimum: 1
                         maximum: 9223372036854775807
-                        description: The cluster goes back to this revision.
+                        description: Revision to restore to.
                   allowOldUsers:
                     type: boolean
-                    description: 'Between two backups changes of keys are saved, and of users and roles only that there were any. true: where there were, the cluster comes back with those of the backup before. Otherwise that is refused.'
+                    description: The delta log records that users or roles changed, but not how, so a restore past such a change is rejected by default. If true, the restore proceeds with the users and roles of the preceding full backup.
                 x-kubernetes-validations:
                 - rule: '!has(self.id) || (self.id != ''former-life'' && !self.id.startsWith(''data-loss-''))'
-                  message: ids such as former-life and data-loss-1 are the operator's own
+                  message: id must not be former-life or start with data-loss-, which are reserved for the operator
                 - rule: has(self.id) && has(self.from) && [has(self.from.backup), has(self.from.file), has(self.from.url)].filter(given, given).size() == 1
-                  message: a restore needs an id and one of from.backup, from.file and from.url
+                  message: id and exactly one of from.backup, from.file and from.url are required
                 - rule: '!has(self.from) || !has(self.from.cluster) || has(self.from.backup)'
-                  message: from.cluster says whose from.backup is
+                  message: from.cluster requires from.backup
                 - rule: '!has(self.to) || (!has(self.to.time) && !has(self.to.revision)) || (has(self.to.time) != has(self.to.revision) && has(self.from) && has(self.from.backup))'
-                  message: 'to takes a time or a revision, and from.backup: latest'
+                  message: 'to requires exactly one of time and revision, and from.backup: latest'
             default: {}
             x-kubernetes-validations:
             - rule: '!has(self.auth) || !has(self.auth.credentialsFile) || (has(self.engine) && self.engine.type == ''etcd'')'
-              message: 'auth.credentialsFile is for engine type etcd: embedded members ask nobody'
+              message: 'auth.credentialsFile requires engine type etcd: embedded members do not support authentication'
             - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3)))'
-              message: spec.backup.store must say where the backup is
+              message: restore.from.backup requires backup.store or restore.from.cluster
           status:
             type: object
-            description: What the operator last saw.
+            description: Most recently observed state of the cluster.
             properties:
               phase:
                 type: string
-                description: One word for people, such as Running; programs read the conditions.
+                description: One-word summary for display, such as Running. Automation should use the conditions instead.
               observedGeneration:
                 type: integer
                 format: int64
-                description: The metadata.generation of which the status speaks.
+                description: The metadata.generation that this status reflects.
               updated:
                 type: string
                 format: date-time
-                description: Since when all of this is so.
+                description: Time at which the status last changed.
               clusterID:
                 type: string
-                description: etcd's cluster id in hexadecimal.
+                description: etcd cluster ID, in hexadecimal.
               incarnation:
                 type: integer
                 format: int64
-                description: Counts how often the cluster was built anew from a backup or a survivor; from 1.
+                description: Starts at 1 and increases each time the cluster is restored from a backup or recovered from a surviving member.
               leader:
                 type: string
-                description: The name of the leading member.
+                description: Name of the current leader.
               revision:
                 type: integer
                 format: int64
-                description: The newest revision of the keys.
+                description: Latest revision of the key-value store.
               dbSize:
                 type: integer
                 format: int64
-                description: Bytes of the largest member's database.
+                description: Size of the largest member database, in bytes.
               version:
                 type: string
-                description: The lowest version of etcd that a member announces.
+                description: Lowest etcd version reported by any member.
               replicas:
                 type: integer
                 format: int64
-                description: How many members there are.
+                description: Number of members.
               readyReplicas:
                 type: integer
                 format: int64
-                description: How many of them serve.
+                description: Number of healthy members.
               endpoints:
                 type: array
                 items:
                   type: string
-                description: Where clients connect, in the order of the members.
+                description: Client URLs, in member order.
                 x-kubernetes-list-type: atomic
               conditions:
                 type: array
-                description: 'Judgements: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed.'
+                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed.'
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -749,31 +749,31 @@ spec:
                   properties:
                     type:
                       type: string
-                      description: What is judged.
+                      description: Type of the condition.
                     status:
                       type: string
                       enum:
                       - "True"
                       - "False"
                       - Unknown
-                      description: Whether it holds.
+                      description: 'Status of the condition: True, False or Unknown.'
                     reason:
                       type: string
-                      description: Why, as one word that programs may compare.
+                      description: Machine-readable CamelCase reason for the status.
                     message:
                       type: string
-                      description: Why, for people.
+                      description: Human-readable explanation of the status.
                     lastTransitionTime:
                       type: string
                       format: date-time
-                      description: Since when the judgement is this one.
+                      description: Last time the condition changed from one status to another.
                     observedGeneration:
                       type: integer
                       format: int64
-                      description: The metadata.generation that was judged.
+                      description: The metadata.generation that the condition was evaluated for.
               members:
                 type: array
-                description: The members, in the order of their numbers.
+                description: Status of each member, ordered by member number.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
@@ -784,200 +784,200 @@ spec:
                   properties:
                     name:
                       type: string
-                      description: <cluster>-<number>; numbers are never used again.
+                      description: Name of the member, <cluster>-<number>. Numbers are never reused.
                     id:
                       type: string
-                      description: etcd's member id in hexadecimal.
+                      description: etcd member ID, in hexadecimal.
                     role:
                       type: string
-                      description: One of Leader, Follower, Learner, Unknown.
+                      description: Raft role of the member. One of Leader, Follower, Learner, Unknown.
                     health:
                       type: string
-                      description: One of Healthy, Starting, NotServing, Unhealthy, Stopped, Unknown.
+                      description: Health of the member. One of Healthy, Starting, NotServing, Unhealthy, Stopped, Unknown.
                     message:
                       type: string
-                      description: Why the health is what it is.
+                      description: Explanation of the member's health.
                     since:
                       type: string
                       format: date-time
-                      description: Since when the health is what it is.
+                      description: Time at which the member's health last changed.
                     version:
                       type: string
-                      description: The version of etcd that it announces.
+                      description: etcd version reported by the member.
                     dbSize:
                       type: integer
                       format: int64
-                      description: Bytes of its database.
+                      description: Size of the member's database, in bytes.
                     revision:
                       type: integer
                       format: int64
-                      description: The newest revision that it has.
+                      description: Latest revision on the member.
                     slot:
                       type: integer
                       format: int64
-                      description: Which pair of ports it has, from 0.
+                      description: Index of the member's port pair in the cluster's port block, starting at 0.
                     restarts:
                       type: integer
                       format: int64
-                      description: How often it was started again.
+                      description: Number of times the member has been restarted.
                     processID:
                       type: integer
                       format: int64
-                      description: Its process, while it runs.
+                      description: Process ID of the member, while it is running.
                     clientURL:
                       type: string
-                      description: Where it serves clients.
+                      description: URL on which the member serves clients.
                     peerURL:
                       type: string
-                      description: Where it talks to other members.
+                      description: URL on which the member serves its peers.
               plan:
                 type: object
-                description: What the operator does next.
+                description: The operator's next action.
                 properties:
                   next:
                     type: string
-                    description: The next step, when there is one.
+                    description: The next step, if any.
                   reason:
                     type: string
-                    description: Why.
+                    description: Reason for the current plan.
                   waitingFor:
                     type: string
-                    description: What has to happen before.
+                    description: What the operator is waiting for before it continues.
                   blockedBy:
                     type: string
-                    description: What forbids it, in one word; the conditions say more.
+                    description: One-word reason why the operator is blocked. See the conditions for details.
               backup:
                 type: object
-                description: The backups, where there are any.
+                description: Status of the cluster's backups, if any.
                 properties:
                   store:
                     type: string
-                    description: Where they are.
+                    description: Location of the backup store.
                   count:
                     type: integer
                     format: int64
-                    description: How many there are.
+                    description: Number of backups in the store.
                   last:
                     type: string
-                    description: The name of the newest.
+                    description: Name of the latest backup.
                   time:
                     type: string
                     format: date-time
-                    description: When that was begun.
+                    description: Time at which the latest backup started.
                   revision:
                     type: integer
                     format: int64
-                    description: The last revision that it holds.
+                    description: Last revision included in the latest backup.
                   size:
                     type: integer
                     format: int64
-                    description: Bytes that it takes in the store.
+                    description: Size of the latest backup in the store, in bytes.
                   next:
                     type: string
                     format: date-time
-                    description: When the next one is due.
+                    description: Time of the next scheduled backup.
                   underWay:
                     type: string
-                    description: What is being done, while something is.
+                    description: Backup operation in progress, if any.
                   message:
                     type: string
-                    description: Why the last try had no success.
+                    description: Why the last backup attempt failed.
                   log:
                     type: object
-                    description: What can be gone back to besides backups.
+                    description: Status of the delta log written by continuous backup.
                     properties:
                       first:
                         type: integer
                         format: int64
-                        description: Every revision from this one on.
+                        description: First revision that can be restored from the delta log.
                       revision:
                         type: integer
                         format: int64
-                        description: To this one.
+                        description: Last revision that can be restored from the delta log.
                       time:
                         type: string
                         format: date-time
-                        description: All that there was at this time is saved.
+                        description: Time up to which all changes are saved.
                       message:
                         type: string
-                        description: What keeps the rest from being saved, or for a day why something before it is missing.
+                        description: Why newer changes are not being saved. For one day after a gap in the delta log, gives the cause of the gap.
                   recoverable:
                     type: object
-                    description: The first and the last state that can be gone back to.
+                    description: Range of points in time that can be restored.
                     properties:
                       from:
                         type: object
-                        description: The first.
+                        description: Earliest restorable point.
                         properties:
                           revision:
                             type: integer
                             format: int64
-                            description: Its revision.
+                            description: Earliest restorable revision.
                           time:
                             type: string
                             format: date-time
-                            description: When it was saved.
+                            description: Time at which the earliest restorable revision was saved.
                       to:
                         type: object
-                        description: The last.
+                        description: Latest restorable point.
                         properties:
                           revision:
                             type: integer
                             format: int64
-                            description: Its revision.
+                            description: Latest restorable revision.
                           time:
                             type: string
                             format: date-time
-                            description: All that there was at this time is saved.
+                            description: Time up to which all changes are saved.
                   drill:
                     type: object
-                    description: The last restore that was made only to see whether there could be one.
+                    description: Result of the last restore drill.
                     properties:
                       time:
                         type: string
                         format: date-time
-                        description: When it was begun.
+                        description: Time at which the drill started.
                       message:
                         type: string
-                        description: What was restored, or why it failed.
+                        description: What the drill restored, or why it failed.
                       seconds:
                         type: integer
                         format: int64
-                        description: How long it took until a member had served what was saved, when it passed.
+                        description: Seconds until a temporary member served the restored data. Set only if the drill passed.
               restore:
                 type: object
-                description: What became of the last spec.restore.
+                description: Status of the most recent spec.restore.
                 required:
                 - id
                 properties:
                   id:
                     type: string
-                    description: Its id.
+                    description: ID of the restore.
                   phase:
                     type: string
-                    description: One of Preparing, Restoring, Done, Failed.
+                    description: Phase of the restore. One of Preparing, Restoring, Done, Failed.
                   message:
                     type: string
-                    description: Where it came from, what is done, or why it failed.
+                    description: Source of the restore, its progress, or why it failed.
                   time:
                     type: string
                     format: date-time
-                    description: Since when.
+                    description: Time at which the restore entered this phase.
                   revision:
                     type: integer
                     format: int64
-                    description: What the cluster went on from, before revisions were raised.
+                    description: Revision that was restored, before the revision was bumped.
                   authAsOf:
                     type: string
                     format: date-time
-                    description: 'When that was taken: users, roles and passwords are what they were then.'
+                    description: Point in time that the restored users, roles and passwords date from.
                   seconds:
                     type: integer
                     format: int64
-                    description: How long it took until the cluster served again.
+                    description: Seconds until the cluster was available again.
               restores:
                 type: array
-                description: The last ten restores that were begun, newest first.
+                description: The last ten restores that were started, newest first.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - id
@@ -988,29 +988,29 @@ spec:
                   properties:
                     id:
                       type: string
-                      description: Its id.
+                      description: ID of the restore.
                     phase:
                       type: string
-                      description: One of Preparing, Restoring, Done, Failed.
+                      description: Phase of the restore. One of Preparing, Restoring, Done, Failed.
                     message:
                       type: string
-                      description: Where it came from, what is done, or why it failed.
+                      description: Source of the restore, its progress, or why it failed.
                     time:
                       type: string
                       format: date-time
-                      description: Since when.
+                      description: Time at which the restore entered this phase.
                     revision:
                       type: integer
                       format: int64
-                      description: What the cluster went on from, before revisions were raised.
+                      description: Revision that was restored, before the revision was bumped.
                     authAsOf:
                       type: string
                       format: date-time
-                      description: 'When that was taken: users, roles and passwords are what they were then.'
+                      description: Point in time that the restored users, roles and passwords date from.
                     seconds:
                       type: integer
                       format: int64
-                      description: How long it took until the cluster served again.
+                      description: Seconds until the cluster was available again.
     subresources:
       status: {}
       scale:
