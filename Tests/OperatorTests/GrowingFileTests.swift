@@ -226,7 +226,8 @@ import Testing
         let disk = MemoryDisk()
         let cluster = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
         func entry(_ reason: String) -> JournalEntry {
-            JournalEntry(time: Timestamp(seconds: 1), step: .compact, reason: reason, result: "done")
+            let time = Timestamp(seconds: 1)
+            return JournalEntry(time: time, step: .compact, reason: reason, result: "done")
         }
         try cluster.append(entry("a"))
         var follower = cluster.followJournal()

@@ -58,7 +58,7 @@ extension Executor {
             }
             return
         }
-        var recovery = Recovery(why: "restore \(prepared.id) from \(prepared.source)", at: now)
+        var recovery = Recovery(why: "restoring \(prepared.source) (id \(prepared.id))", at: now)
         recovery.restore = prepared
         if record.phase == .planned {
             // If it cannot begin now it has not begun, and nobody has anything to be saved.

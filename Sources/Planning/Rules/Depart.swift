@@ -22,7 +22,7 @@ func depart(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     if let observed = seen.member(member.name), observed.isRunning, observed.isOwn {
         return .act(
             [.stop(members: [member.name])],
-            because: "\(member.name) was removed from the cluster: \(departure.why)",
+            because: "\(member.name) is no longer a member: \(departure.why)",
             .recovering
         )
     }
@@ -32,7 +32,7 @@ func depart(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     if findings.blocked[member.name]?.reason == "ForeignData" { return nil }
     return .act(
         [.trash(member: member.name)],
-        because: "\(member.name) was removed from the cluster: \(departure.why)",
+        because: "\(member.name) is no longer a member: \(departure.why)",
         .recovering
     )
 }

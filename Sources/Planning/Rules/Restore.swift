@@ -45,7 +45,7 @@ func beginRestore(
         } else if wanted.id.hasPrefix(dataLoss) {
             "the data of all members is lost, and \(prepared.source) is available"
         } else {
-            "restore \(wanted.id) in spec.restore requests \(prepared.source)"
+            "spec.restore (id \(wanted.id)) requests \(prepared.source)"
         }
     return .act([.beginRestore(prepared)], because: reason, .recovering)
 }

@@ -123,7 +123,7 @@ package struct FileDisk: Disk {
     package func freeSpace(_ path: String) throws(DiskError) -> Int64 {
         var info = statvfs()
         while unsafe statvfs(path, &info) != 0 {
-            guard errno == EINTR else { throw DiskError(errno: errno, "measure", path) }
+            guard errno == EINTR else { throw DiskError(errno: errno, "check free space in", path) }
         }
         let (bytes, overflow) = UInt64(info.f_bavail).multipliedReportingOverflow(
             by: UInt64(info.f_frsize)

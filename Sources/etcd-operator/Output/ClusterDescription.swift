@@ -73,7 +73,7 @@ struct ClusterDescription {
             ),
             inner.pair("Process", "\(process), \(restarts)"),
             inner.pair("Data", facts.joined(separator: ", ")),
-            inner.pair("ID", "\(member.id ?? "unknown"), slot \(member.slot)"),
+            inner.pair("ID", "\(member.id ?? "unknown"), port slot \(member.slot)"),
             inner.pair("Client URL", member.clientURL),
             inner.pair("Peer URL", member.peerURL),
         ]
