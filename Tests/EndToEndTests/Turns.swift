@@ -9,7 +9,7 @@ struct Turns: SuiteTrait, TestTrait, TestScoping {
     /// A scenario waits most of its time, so there are more of them than processors.
     private static let count =
         environment("SCENARIOS_AT_ONCE").flatMap(Int.init)
-        ?? min(ProcessInfo.processInfo.activeProcessorCount + 1, 8)
+        ?? min(ProcessInfo.processInfo.activeProcessorCount + 2, 8)
 
     private static let queue = Mutex((free: max(count, 1), waiting: [Waiter]()))
     private typealias Waiter = CheckedContinuation<Void, Never>

@@ -19,6 +19,12 @@ enum Kind: String, Sendable, CustomStringConvertible {
     /// `EVERY_ENGINE` is set.
     static let alike: [Kind] = environment("EVERY_ENGINE") == nil ? [.ours] : [.ours, .v3_4]
 
+    /// The first engine, or all of them if `EVERY_ENGINE` is set. For scenarios whose kind of fault
+    /// another scenario already covers with real etcd.
+    static func firstOrAll(_ kinds: [Kind]) -> [Kind] {
+        environment("EVERY_ENGINE") == nil ? Array(kinds.prefix(1)) : kinds
+    }
+
     var description: String { self == .ours ? "etcd-member" : "etcd \(rawValue)" }
 
     /// The path of the server; where it is missing the test that calls ends.

@@ -24,7 +24,10 @@ extension EndToEndTests.HealingUnderLoadTests {
     @Test(arguments: [0, 3])
     func `a real etcd whose database is cut short is replaced`(pages: Int) async throws {
         // Up to its first snapshot it has all that it needs in its log.
-        try await LoadedCluster.each([.v3_4, .v3_5], "settings: { snapshotCount: 100 }") { loaded in
+        try await LoadedCluster.each(
+            Kind.firstOrAll([.v3_5, .v3_4]),
+            "settings: { snapshotCount: 100 }"
+        ) { loaded in
             try await eventually("it has made snapshots") {
                 fileNames(in: loaded.data(of: "quickstart-1") + "/member/snap").count > 2
             }
@@ -38,7 +41,7 @@ extension EndToEndTests.HealingUnderLoadTests {
     }
 
     @Test func `a member whose page is damaged while it runs is replaced`() async throws {
-        try await LoadedCluster.each(Kind.all) { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll(Kind.all)) { loaded in
             let store = StoreFile(loaded, "quickstart-2")
             let process = try loaded.process(of: "quickstart-2")
             // Each batch of writes reads the root and moves it, perhaps just before it is damaged.
@@ -55,7 +58,7 @@ extension EndToEndTests.HealingUnderLoadTests {
     }
 
     @Test func `a member whose database is deleted while it runs is replaced`() async throws {
-        try await LoadedCluster.each(Kind.all) { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll(Kind.all)) { loaded in
             try FileManager.default.removeItem(atPath: StoreFile(loaded, "quickstart-1").path)
             try await loaded.waitForEvent("DataVanished")
             try await loaded.settle(as: LoadedCluster.names(0, 2, 3))
@@ -65,7 +68,7 @@ extension EndToEndTests.HealingUnderLoadTests {
     @Test func `where it is deleted under all, the runbook's way brings everything back`()
         async throws
     {
-        try await sideBySide([Kind.ours, .v3_4]) { kind in
+        try await sideBySide(Kind.firstOrAll([.ours, .v3_4])) { kind in
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
             let cluster = try await RunningCluster.start(
                 spec: try LoadedCluster.spec(kind, 2, network, "")
@@ -117,7 +120,8 @@ extension EndToEndTests.HealingUnderLoadTests {
     @Test func `a member that holds another value than the others is found by its hash`()
         async throws
     {
-        try await LoadedCluster.each(Kind.all, "maintenance: { hashCheck: 10s }") { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll(Kind.all), "maintenance: { hashCheck: 10s }") {
+            loaded in
             try await loaded.falsify("quickstart-0")
             try await loaded.waitForEvent("DataDiffers")
             try await loaded.settle(as: LoadedCluster.names(1, 2, 3))

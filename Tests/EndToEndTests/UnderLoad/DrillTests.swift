@@ -12,7 +12,7 @@ extension EndToEndTests {
             """
 
         @Test func `what is damaged is found, told and replaced`() async throws {
-            try await LoadedCluster.each([.ours, .v3_5], Self.store) { loaded in
+            try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_5]), Self.store) { loaded in
                 // It gives way to all that the test does.
                 try await eventually("the operator restores", within: .seconds(300)) {
                     let backup = try loaded.status()["backup"] as? [String: Any]

@@ -34,7 +34,7 @@ extension EndToEndTests {
         }
 
         @Test func `a member that is put back to an old copy of itself is replaced`() async throws {
-            try await LoadedCluster.each([.ours, .v3_4]) { loaded in
+            try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_4])) { loaded in
                 let data = loaded.data(of: "quickstart-1")
                 let endpoint = try loaded.cluster.endpoints()[1]
                 try await loaded.behindTheOperatorsBack {
@@ -115,7 +115,7 @@ extension EndToEndTests {
         }
 
         @Test func `a cluster grows and shrinks`() async throws {
-            try await LoadedCluster.each(Kind.all, replicas: 1) { loaded in
+            try await LoadedCluster.each(Kind.firstOrAll(Kind.all), replicas: 1) { loaded in
                 // On its way it has every size in between.
                 let most = loaded.kind == .ours ? 9 : 3
                 let names = (0..<most).map { "quickstart-\($0)" }

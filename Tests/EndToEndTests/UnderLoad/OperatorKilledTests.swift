@@ -7,10 +7,9 @@ extension EndToEndTests.HealingUnderLoadTests {
     func `an operator that is killed again and again loses nothing and does nothing twice`()
         async throws
     {
-        try await LoadedCluster.each([.ours, .v3_4]) { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_4])) { loaded in
             var random = (Seed.batch(1).first ?? Seed(1)).generator()
-            // Fewer times with a real etcd, unless `EVERY_ENGINE` is set.
-            let kills = loaded.kind == .ours || environment("EVERY_ENGINE") != nil ? 50 : 12
+            let kills = 50
             for round in 0..<kills {
                 switch round {
                 case kills / 5: try loaded.kill("quickstart-0")
@@ -39,7 +38,7 @@ extension EndToEndTests.HealingUnderLoadTests {
     @Test func `rule 4: a recovery is carried through though its operators keep being killed`()
         async throws
     {
-        try await LoadedCluster.each(Kind.all) { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll(Kind.all)) { loaded in
             try await loaded.destroyLeaderAndFollower()
             var record = ""
             var kills = 0

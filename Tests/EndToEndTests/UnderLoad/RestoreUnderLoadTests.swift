@@ -96,7 +96,7 @@ extension EndToEndTests {
         }
 
         @Test func `a cluster goes back to what somebody had who has left`() async throws {
-            try await LoadedCluster.each(Kind.all) { loaded in
+            try await LoadedCluster.each(Kind.firstOrAll(Kind.all)) { loaded in
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
                 try loaded.scale(to: 2)
                 try await loaded.settle(with: 2)

@@ -27,7 +27,7 @@ extension EndToEndTests.HealingUnderLoadTests {
 
     @Test func `a flag that nobody knows stops one member for a moment, and is gone`() async throws
     {
-        try await LoadedCluster.each(Kind.all) { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll(Kind.all)) { loaded in
             let before = loaded.cluster.members()
             try loaded.edit("settings: { extraArgs: { nonsense: \"1\" } }")
             try await loaded.told("RolloutHalted", "nonsense", "0 of 3 members")
@@ -57,7 +57,7 @@ extension EndToEndTests.HealingUnderLoadTests {
 
     @Test func `a single member keeps running until its replacement votes and leads`() async throws
     {
-        try await LoadedCluster.each([.ours, .v3_4], replicas: 1) { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_4]), replicas: 1) { loaded in
             let bootstrap = try loaded.journal().count
             try loaded.edit("settings: { snapshotCount: 500 }")
             try await loaded.rolledOut(["quickstart-1"], ["--snapshot-count=500"])
@@ -91,7 +91,7 @@ extension EndToEndTests.HealingUnderLoadTests {
     }
 
     @Test func `a cluster moves to other ports, and its members by turns`() async throws {
-        try await LoadedCluster.each([.ours, .v3_5]) { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_5])) { loaded in
             let port = RunningCluster.nextPort()
             loaded.ledger.forgetWaits()
             try loaded.move(to: "{ address: 127.0.0.2, basePort: \(port) }")

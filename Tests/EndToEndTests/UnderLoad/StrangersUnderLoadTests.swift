@@ -5,7 +5,7 @@ import Testing
 /// Somebody uses `etcdctl member add` beside the operator.
 extension EndToEndTests.HealingUnderLoadTests {
     @Test func `a voter that somebody adds by hand counts until he removes it`() async throws {
-        try await LoadedCluster.each(Kind.all, replicas: 2) { loaded in
+        try await LoadedCluster.each(Kind.firstOrAll(Kind.all), replicas: 2) { loaded in
             let folder = try TemporaryDirectory("stranger")
             defer { folder.remove() }
             let theirs = Machine(

@@ -14,7 +14,7 @@ extension EndToEndTests {
             """
 
         @Test func `who has users is healed, backed up and put back all the same`() async throws {
-            try await LoadedCluster.each([.v3_4, .v3_5], Self.fields) { loaded in
+            try await LoadedCluster.each(Kind.firstOrAll([.v3_5, .v3_4]), Self.fields) { loaded in
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
                 try await loaded.enableUsers()
                 try await loaded.letOperatorIn()
