@@ -83,7 +83,7 @@ extension EndToEndTests {
                         key,
                         spec
                     )
-                    #expect(stored == value, "\(key) at revision \(revision)")
+                    #expect(stored == value + "\n", "\(key) at revision \(revision)")
                 }
             }
             let latest = try await fixture.run(
