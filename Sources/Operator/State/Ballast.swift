@@ -50,20 +50,20 @@ package final class Ballast: Sendable {
     /// Bytes that no file system can make smaller.
     private func fill() throws(DiskError) {
         var state: UInt64 = 0x9E37_79B9_7F4A_7C15
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(1 << 20)
+        // Whole words and a plain loop: byte by byte, a debug build needs many seconds for this.
+        var words = [UInt64](repeating: 0, count: (1 << 20) / 8)
         let file = try disk.open(path, .create)
         defer { file.close() }
         for piece in 0..<(Ballast.size >> 20) {
-            bytes.removeAll(keepingCapacity: true)
-            while bytes.count < 1 << 20 {
+            var index = 0
+            while index < words.count {
                 state ^= state << 13
                 state ^= state >> 7
                 state ^= state << 17
-                for shift in stride(from: UInt64(0), to: 64, by: 8) {
-                    bytes.append(UInt8(truncatingIfNeeded: state >> shift))
-                }
+                words[index] = state.littleEndian
+                index += 1
             }
+            let bytes = unsafe words.withUnsafeBytes { unsafe [UInt8]($0) }
             try file.write(bytes, at: Int64(piece) << 20)
         }
         try file.sync()

@@ -325,6 +325,9 @@ extension [UInt8] {
             } else {
                 append(contentsOf: repeatElement(0, count: size - count))
             }
+        case .write(let offset, let bytes) where offset == count:
+            // One copy. The general case goes byte by byte in a debug build.
+            append(contentsOf: bytes)
         case .write(let offset, let bytes):
             if offset + bytes.count > count {
                 append(contentsOf: repeatElement(0, count: offset + bytes.count - count))
