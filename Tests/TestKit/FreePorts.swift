@@ -19,7 +19,13 @@ package func freePorts(_ count: Int) -> [Int] {
     }
 }
 
-private let portRange: Range<UInt16> = 30_100..<32_700
+/// `.ci/test` gives each of two concurrent test processes one half.
+private let portRange: Range<UInt16> =
+    switch environment("TEST_PORT_HALF") {
+    case "0": 30_100..<31_400
+    case "1": 31_400..<32_700
+    default: 30_100..<32_700
+    }
 
 /// Runs of the tests beside each other begin at different places.
 private let nextPort = Mutex(UInt16.random(in: portRange))
