@@ -23,8 +23,8 @@ package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
         case .scaling: "adds or removes members, one at a time"
         case .rolling:
             "restarts the members one at a time, the leader last. If a member fails to start, it "
-                + "is rolled back and the rollout halts. In a cluster of one or two members, each "
-                + "member is replaced instead"
+                + "is rolled back and the rollout halts. A cluster of one or two members is "
+                + "unavailable during each restart"
         case .surge:
             "replaces the members one at a time: a new member joins, then an old one is removed"
         case .creation: "has no effect once the cluster exists"

@@ -324,7 +324,8 @@ extension EtcdCluster {
             step: .seconds(1),
             orZero: true,
             "Interval between consistency checks, which compare the members' data hashes at a "
-                + "common revision. 0 disables them."
+                + "common revision. 0 disables periodic checks; hashes are still compared before "
+                + "a membership change."
         ),
         .choice(
             "spec.upgrade.backupFirst",

@@ -286,6 +286,14 @@ extension ClusterRecord {
 
     package var slots: [Slot] { members.map(\.slot) }
 
+    /// The slots that no member has, the longest unused first: a lagging member may still know a
+    /// removed one by its address.
+    package func free(_ candidates: [Slot]) -> [Slot] {
+        func lastUse(_ slot: Slot) -> Int { departed.lastIndex { $0.slot == slot } ?? -1 }
+        return candidates.filter { !slots.contains($0) }
+            .sorted { (lastUse($0), $0.number) < (lastUse($1), $1.number) }
+    }
+
     /// The block that the cluster's ports are taken from where its spec leaves that to the
     /// operator: while it moves from one to another, the one that it comes from.
     package var block: Int { members.first?.slot.block ?? 0 }

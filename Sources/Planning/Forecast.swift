@@ -11,6 +11,10 @@ package struct Forecast: Hashable, Sendable {
     package let acts: [Rehearsal.Act]
     /// Why it would not begin at once, or why nobody can tell what it would do; nil when it would.
     package let reservation: String?
+    /// The client URLs afterwards; nil if they stay the same.
+    package private(set) var newEndpoints: [String]?
+    /// Clients are refused while a member restarts, because the others are not a quorum.
+    package private(set) var interruptsService = false
 
     /// - Parameters:
     ///   - wanted: The edited resource, complete with its defaults.
@@ -38,6 +42,9 @@ package struct Forecast: Hashable, Sendable {
         var rehearsal = Rehearsal(of: awake, ledBy: status?.leader, at: now)
         rehearsal.accept(wanted.spec)
         acts = rehearsal.run()
+        let endpoints = rehearsal.record.members.map(\.clientURL)
+        if Set(endpoints) != Set(record.staying.map(\.clientURL)) { newEndpoints = endpoints }
+        interruptsService = rehearsal.losesQuorum && wanted.spec.replicas > 0
         let away = (status?.members ?? []).filter { $0.health != .healthy }.map(\.name)
         reservation =
             if let step = rehearsal.surprise {

@@ -10,7 +10,9 @@ package func plan(_ seen: Observation) -> Plan {
         purge, lead, learn, repair, makeRoom, scale, rollOut, maintain,
     ]
     for rule in ladder {
-        guard var plan = rule(seen, &findings) else { continue }
+        guard let proposed = rule(seen, &findings),
+            var plan = checkingData(proposed, seen, &findings)
+        else { continue }
         if let next = findings.nextStart {
             plan.recheckAfter = min(plan.recheckAfter, next.recheckAfter)
         }

@@ -8,6 +8,8 @@ package struct Rehearsal {
     package var flaw: (LaunchRecord) -> String? = { _ in nil }
     /// The most voters that did not serve at once.
     package private(set) var mostAway = 0
+    /// At some point the healthy voters were not a quorum.
+    package private(set) var losesQuorum = false
     /// A step that nobody knows how to rehearse; all ends with it.
     package private(set) var surprise: Step?
     /// What members run at first.
@@ -47,7 +49,8 @@ package struct Rehearsal {
                 process: member.adopted == nil ? .running(processID: 1, since: .zero) : .adopted
             )
             observed.probe = Rehearsal.answer(of: member, in: record, ledBy: leaderID)
-            observed.servingSince = .zero
+            let isOnProbation = !member.isVoter || member.lastGood != nil
+            observed.servingSince = isOnProbation ? now.monotonic : .zero
             return observed
         }
         seen.memberList = Rehearsal.list(of: record)
@@ -98,6 +101,7 @@ package struct Rehearsal {
             !member.probe.isServing && voters.contains(record.member(member.name)?.id ?? "")
         }
         mostAway = max(mostAway, away)
+        if Electorate(seen)?.hasQuorum == false { losesQuorum = true }
         return plan
     }
 
@@ -206,7 +210,7 @@ package struct Rehearsal {
         let slots = (0..<ClusterRecord.Slot.count).map { number in
             ClusterRecord.Slot(address: network.address, block: block, number: number)
         }
-        return slots.first { slot in !record.slots.contains(slot) } ?? slots[0]
+        return record.free(slots).first ?? slots[0]
     }
 
     private mutating func start(_ name: String) {

@@ -32,6 +32,17 @@ import Testing
         #expect(foreseen.reservation == nil)
     }
 
+    @Test func `it shows changed endpoints and outages`() {
+        let restart = forecast { $0.restartedAt = "now" }
+        #expect(restart.newEndpoints == nil && !restart.interruptsService)
+        let single = Rehearsal(replicas: 1).record
+        let alone = forecast(single) { $0.restartedAt = "now" }
+        #expect(alone.newEndpoints == nil && alone.interruptsService)
+        let moved = forecast(single) { $0.network.basePort = 30_000 }
+        #expect(moved.newEndpoints == ["http://127.0.0.1:30000"] && !moved.interruptsService)
+        #expect(forecast { $0.replicas = 5 }.newEndpoints?.count == 5)
+    }
+
     @Test func `the leader is the last, whoever leads`() {
         var status = ClusterStatus()
         status.leader = "orders-2"

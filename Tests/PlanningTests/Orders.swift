@@ -141,6 +141,15 @@ extension Observation {
         return copy
     }
 
+    /// The same just after all voters returned the same data hash.
+    var verified: Observation {
+        var copy = self
+        let answer = HashComparison.Answer(hash: 7, compactRevision: 1)
+        let answers = Dictionary(uniqueKeysWithValues: known.voters.map { ($0.name, answer) })
+        copy.comparisons = [HashComparison(at: now.monotonic, revision: 5, answers: answers)]
+        return copy
+    }
+
     /// The same with no file that declares the cluster any more.
     var undeclared: Observation {
         var copy = self

@@ -188,6 +188,8 @@ import Testing
         switch step {
         case .remove(let id) where voters.contains(id):
             hold(healthy.subtracting([id]).count * 2 > voters.count - 1)
+        case .relaunch where voters.count < 3, .rollBack where voters.count < 3:
+            hold(seen.spec.replicas < 3 && healthy == voters)
         case .restart(let name), .relaunch(let name), .rollBack(let name, _):
             let id = record.member(name)?.id ?? ""
             hold(healthy.subtracting([id]).count * 2 > voters.count)
@@ -384,6 +386,7 @@ import Testing
         if generator.chance(0.1) { seen.fleet.suspicion = "9 of 12 members ceased to answer" }
         seen.fleet.replacing = generator.pick([0, 0, 1, 2])
         if generator.chance(0.3) { seen.comparedAt = .zero }
+        if generator.chance(0.5), case .read = seen.record { seen = seen.verified }
         if generator.chance(0.3) {
             seen.spaceWork.compaction = .init(revision: generator.pick([4, 5]), at: .zero)
             seen.spaceWork.defragmented = generator.pick([

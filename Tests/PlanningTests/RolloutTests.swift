@@ -42,18 +42,34 @@ import Testing
         #expect(cluster.record.members.allSatisfy { $0.launch?.restartedAt == "now" })
     }
 
-    @Test func `rule 18: one member is changed for another, so that there is always one`() {
-        for replicas in 1...2 {
-            var cluster = Rehearsal(replicas: replicas)
-            cluster.edit { $0.settings.snapshotCount = 77 }
-            let done = cluster.settle()
-            #expect(cluster.mostAway == 0, "\(done)")
-            #expect(cluster.record.members.count == replicas, "\(done)")
-            let flags = cluster.flags("snapshot-count")
-            #expect(flags.allSatisfy { $0 == "--snapshot-count=77" }, "\(done)")
-            #expect(cluster.record.members.allSatisfy { $0.ordinal >= replicas }, "\(done)")
-            #expect(cluster.record.rollout == nil, "\(done)")
-        }
+    @Test(arguments: 1...2)
+    func `a small cluster restarts in place and keeps its endpoints`(replicas: Int) {
+        var cluster = Rehearsal(replicas: replicas)
+        let slots = cluster.record.slots
+        cluster.edit { $0.settings.snapshotCount = 77 }
+        let done = cluster.settle()
+        #expect(cluster.record.slots == slots, "\(done)")
+        #expect(cluster.mostAway == 1, "\(done)")
+        let flags = cluster.flags("snapshot-count")
+        #expect(flags.allSatisfy { $0 == "--snapshot-count=77" }, "\(done)")
+        #expect(cluster.record.rollout == nil, "\(done)")
+    }
+
+    @Test(arguments: 1...2)
+    func `a small cluster rolls back a configuration that fails or hangs`(replicas: Int) {
+        var cluster = Rehearsal(replicas: replicas)
+        cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
+        cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
+        var hung = cluster
+        let done = cluster.settle()
+        #expect(cluster.seen.serving.count == replicas, "\(done)")
+        #expect(cluster.record.rollout?.halted != nil, "\(done)")
+
+        hung.flaw = { _ in nil }
+        for _ in 0..<10 where hung.record.members.allSatisfy({ $0.lastGood == nil }) { hung.turn() }
+        var seen = hung.seen.hanging(replicas - 1, for: .seconds(60))
+        seen.memberList = nil
+        #expect(plan(seen).steps.map(\.kind) == ["RollBackMember"])
     }
 
     @Test func `a cluster grows to nine members and shrinks to one, and serves all the time`() {

@@ -78,24 +78,18 @@ package final class Ports: Sendable {
     }
 
     /// Ports for one more member of a cluster: a pair that is nobody's and free, in the block that
-    /// its spec names, or else in its own. The pairs take turns, since members that lag behind
-    /// still know who left by its address, and would take who comes for that one.
+    /// its spec names, or else in its own.
     func extend(
         _ record: ClusterRecord,
         in network: ClusterSpec.Network
     ) throws(OperatorError) -> ClusterRecord.Slot {
         var network = network
         if network.basePort == 0 { network.basePort = record.block }
-        let used = Set(record.slots)
         let others = taken.withLock { taken in
             taken.filter { $0.key != record.uid }.values.reduce(into: Set()) { $0.formUnion($1) }
         }
         var failure: OperatorError?
-        func lastUse(_ slot: ClusterRecord.Slot) -> Int {
-            record.departed.lastIndex { $0.slot == slot } ?? -1
-        }
-        let free = Ports.slots(ClusterRecord.Slot.count, in: network).filter { !used.contains($0) }
-        for slot in free.sorted(by: { (lastUse($0), $0.number) < (lastUse($1), $1.number) }) {
+        for slot in record.free(Ports.slots(ClusterRecord.Slot.count, in: network)) {
             guard Ports.all(in: [slot]).isDisjoint(with: others) else { continue }
             do throws(OperatorError) {
                 try probe([slot])

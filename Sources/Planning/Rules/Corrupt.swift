@@ -9,9 +9,7 @@ func corrupt(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     guard let list = seen.memberList, record.staying.count == record.members.count else {
         return nil
     }
-    let voters = list.entries.filter { !$0.isLearner }.map { entry in
-        record.members.first { $0.id == entry.id }?.name ?? entry.id
-    }
+    let voters = list.voterNames(in: record)
     // What was equal before an alarm need not be so any more.
     let comparisons = seen.comparisons.filter { alarms.isEmpty || $0.at >= seen.alarmedAt }
     let last = comparisons.last

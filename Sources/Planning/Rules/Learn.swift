@@ -121,14 +121,33 @@ private func promote(
             recheckAfter: min(left, .seconds(2))
         )
     }
+    if let lag = seen.lag(of: observed), lag > maxPromotionLag {
+        return .wait(
+            for: "\(member.name) to catch up",
+            because: "learner \(member.name) is behind the voters",
+            .recovering,
+            recheckAfter: .milliseconds(500)
+        )
+    }
     return .act(
         [.promote(member: member.name)],
-        because: "\(member.name) has been healthy for \(seen.seconds(since: since))",
+        because: "\(member.name) has caught up and been healthy for \(seen.seconds(since: since))",
         .recovering
     )
 }
 
+/// In log entries; under load, probes never see exactly the same index. etcd's own check accepts a
+/// learner that lacks a tenth of the whole log.
+private let maxPromotionLag: UInt64 = 5000
+
 extension Observation {
+    /// The number of entries that every healthy voter has applied and the learner has not.
+    fileprivate func lag(of learner: MemberObservation) -> UInt64? {
+        let voters = serving.filter { !$0.probe.isLearner }.compactMap(\.probe.appliedIndex)
+        guard let own = learner.probe.appliedIndex, let least = voters.min() else { return nil }
+        return least - min(own, least)
+    }
+
     /// Some real etcds refuse every user after they were sent a snapshot, until they start again
     /// (etcd-io/etcd#13134, #14571). Who has no vote yet has no clients either, who would notice.
     fileprivate func forgetsUsers(_ learner: MemberObservation) -> Bool {
@@ -152,7 +171,6 @@ extension Observation {
 }
 
 extension ClusterSpec.Healing {
-    /// How long a learner must serve before it gets a vote: half a minute, less where failures are
-    /// looked for sooner (safety rule 17).
-    var trial: Duration { min(.seconds(30), unhealthyAfter / 2) }
+    /// How long a learner must be healthy before it is promoted (safety rule 17).
+    var trial: Duration { min(.seconds(3), unhealthyAfter / 2) }
 }

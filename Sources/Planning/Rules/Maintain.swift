@@ -16,9 +16,16 @@ func maintain(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         return plan
     }
     let interval = seen.spec.maintenance.hashCheck
-    guard electorate.voters.count > 1, interval > .zero,
-        seen.now.monotonic - seen.comparedAt >= interval
-    else { return nil }
+    guard electorate.voters.count > 1, interval > .zero else { return nil }
+    // Files can be damaged while a member is down, and it would serve them until the next check.
+    let started = seen.members.first { member in
+        if case .running(_, let since) = member.process { since > seen.comparedAt } else { false }
+    }
+    if let started {
+        let why = "\(started.name) has started since the last hash check"
+        return .act([.compareHashes], because: why, .running)
+    }
+    guard seen.now.monotonic - seen.comparedAt >= interval else { return nil }
     return .act([.compareHashes], because: "the periodic hash check is due", .running)
 }
 

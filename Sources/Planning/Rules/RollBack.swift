@@ -12,7 +12,7 @@ func rollBack(_ seen: Observation, _ findings: inout Findings) -> Plan? {
         if member.next != nil, member.next == member.lastGood {
             // Its way back has begun, and it may have come up meanwhile.
             guard observed.isRunning, !observed.defiesItsEnd(at: seen.now),
-                observed.isStopping || seen.servesWithout(member)
+                observed.isStopping || seen.mayRestart(member)
             else { continue }
             return .act(
                 [.rollBack(member: member.name, why: record.rollout?.halted ?? "")],
@@ -81,8 +81,10 @@ extension MemberObservation {
         if isRunning, !isLate || !hasRefusedItsLaunch {
             // Who joins may take long to get all data, and `learn` has an eye on it. Others hang
             // for many reasons, and `unhang` starts them once more: only then is it the launch.
-            guard !joins, wasRestartedInVain, hangs(in: seen), Electorate(seen)?.hasQuorum == true
-            else { return nil }
+            let failsAlone = wasRestartedInVain && Electorate(seen)?.hasQuorum == true
+            // One or two members have no quorum without this one, so `unhang` may never restart it.
+            let isNeeded = seen.members.count < 3 && seen.members.allSatisfy(\.isRunning)
+            guard !joins, hangs(in: seen), failsAlone || isNeeded else { return nil }
             return "has been unhealthy for \(seen.seconds(since: failingSince)) with the new "
                 + "configuration"
         }
@@ -100,13 +102,6 @@ extension MemberObservation {
         case .configuration, .binaryMissing: !hasServed
         default: false
         }
-    }
-}
-
-extension Observation {
-    fileprivate func servesWithout(_ member: ClusterRecord.Member) -> Bool {
-        guard let electorate = Electorate(self), let id = member.id else { return false }
-        return electorate.servesWithout(id)
     }
 }
 

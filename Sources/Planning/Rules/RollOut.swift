@@ -80,7 +80,7 @@ private func prove(_ record: ClusterRecord, _ seen: Observation, _ findings: Fin
         let observed = seen.member(member.name), observed.isRunning
     {
         // The operator ended in between, or the member takes its time.
-        let isSafe = seen.isSpared(member) && seen.hindranceToRollOut(record, findings) == nil
+        let isSafe = seen.mayRestart(member) && seen.hindranceToRollOut(record, findings) == nil
         guard observed.isStopping || isSafe else { return nil }
         return .act(
             [.relaunch(member: member.name)],
@@ -169,16 +169,22 @@ private func relaunchNext(
     _ seen: Observation
 ) -> Plan? {
     let followers = outdated.filter { $0.id != seen.leaderID }
-    if let member = followers.last(where: seen.isSpared) {
+    if let member = followers.last(where: seen.mayRestart) {
         return .act(
             [.relaunch(member: member.name)],
             because: record.progressOfRollout,
             .rollingOut
         )
     }
-    guard let leader = outdated.first, let id = leader.id,
-        let handover = handOver(from: id, record, seen)
-    else { return nil }
+    guard let leader = outdated.first, let id = leader.id else { return nil }
+    guard let handover = handOver(from: id, record, seen) else {
+        guard record.staying.count == 1, seen.mayRestart(leader) else { return nil }
+        return .act(
+            [.relaunch(member: leader.name)],
+            because: record.progressOfRollout,
+            .rollingOut
+        )
+    }
     return .act(
         [handover],
         because: "the leader \(leader.name) is the last member to update",
@@ -249,15 +255,14 @@ extension ClusterRecord {
 }
 
 extension Observation {
-    /// Members cannot be changed where they are: there are so few that one is missed, they shall
-    /// listen elsewhere, what they store is of the other engine, or they are somebody else's.
-    /// Another joins for each instead.
+    /// Members must be replaced rather than restarted: their address, disk or engine changes, or
+    /// they are being adopted. A new member joins before each old one leaves.
     package func surges(_ record: ClusterRecord) -> Bool {
         let outdated = record.staying.filter(record.isOutdated)
         guard !outdated.isEmpty, record.rollout?.halted == nil else { return false }
         // Without a roll-out only another member can help.
         guard let rollout = record.rollout, !record.isAdopting else { return true }
-        if spec.replicas < 3 || outdated.contains(where: record.isMisplaced) { return true }
+        if outdated.contains(where: record.isMisplaced) { return true }
         let isEmbedded = rollout.target.spec.isEmbedded
         return outdated.contains { $0.launch.map { $0.isEmbedded != isEmbedded } ?? false }
     }
@@ -319,9 +324,12 @@ extension Observation {
         surges(record) ? hindranceToRollOut(record, findings) : nil
     }
 
-    /// The others serve while it does not.
-    fileprivate func isSpared(_ member: ClusterRecord.Member) -> Bool {
-        member.id.map { Electorate(self)?.servesWithout($0) ?? false } ?? false
+    /// The others keep quorum while the member restarts, or the spec asks for too few members for
+    /// that. A brief outage harms clients less than a replacement, which changes their endpoints.
+    func mayRestart(_ member: ClusterRecord.Member) -> Bool {
+        guard let electorate = Electorate(self), let id = member.id else { return false }
+        return electorate.servesWithout(id)
+            || spec.replicas < 3 && electorate.voters.count < 3 && electorate.isWhole
     }
 
     /// It can be started otherwise, with what is wanted by now.

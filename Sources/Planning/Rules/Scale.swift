@@ -93,13 +93,6 @@ private func shrink(
     if record.isOutdated(member) {
         let mute = Set(findings.losses.keys).union(isWell(member) ? [] : [member.name])
         if let plan = compareBeforeLeaving(record, seen, except: mute) { return plan }
-    } else if electorate.isWhole, seen.mayHoldDifferentData {
-        // Of those who agree no majority may be left.
-        return .act(
-            [.compareHashes],
-            because: "spec.replicas is \(seen.spec.replicas)",
-            .recovering
-        )
     }
     let why =
         if member.adopted != nil {
@@ -129,14 +122,6 @@ private func compareBeforeLeaving(
 }
 
 extension Observation {
-    /// The members' data is to be compared, and was not lately.
-    fileprivate var mayHoldDifferentData: Bool {
-        guard spec.maintenance.hashCheck > .zero, Electorate(self)?.voters.count ?? 0 > 2 else {
-            return false
-        }
-        return comparisons.last.map { now.monotonic - $0.at > .seconds(10) } ?? true
-    }
-
     /// How many members there shall be now: as many as the spec says, and one more while members
     /// are changed for others and none is there yet to take the place of an old one.
     func wanted(_ record: ClusterRecord) -> Int {

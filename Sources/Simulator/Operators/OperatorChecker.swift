@@ -291,6 +291,13 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         else { return }
         takesAway(replica.id, Self.restarted, run)
         let voters = run.voters.isEmpty ? Set(roster.voters.map(\.id)) : run.voters
+        // A rollout restarts a cluster of one or two members in place, but only a healthy one.
+        let isRollout = record.member(process.name)?.next != nil
+        if isRollout, record.accepted.spec.replicas < 3, voters.count < 3,
+            voters.allSatisfy({ run.said.contains(String($0, radix: 16)) })
+        {
+            return
+        }
         weakens(replica.id, run, leaving: voters.subtracting([replica.id]), of: voters.count)
     }
 

@@ -36,6 +36,15 @@ struct ForecastReport {
         if let reservation = forecast.reservation, !forecast.acts.isEmpty {
             heading.append(layout.pair("Note", reservation))
         }
+        if let endpoints = forecast.newEndpoints {
+            heading.append(
+                layout.pair("Endpoints", "change to \(endpoints.joined(separator: ","))")
+            )
+        }
+        if forecast.interruptsService {
+            let outage = "the cluster is unavailable during each restart; 3 replicas avoid that"
+            heading.append(layout.pair("Outage", outage))
+        }
         var sections = [heading.joined()]
         if !forecast.changes.isEmpty {
             var table = Table(["FIELD", "CURRENT", "NEW", "EFFECT"])
@@ -87,6 +96,8 @@ extension ForecastReport: Printable {
         struct Step: Codable {
             let afterSeconds: Int64
             let step: String
+            let kind: String
+            let target: String?
             let reason: String
         }
 
@@ -96,6 +107,8 @@ extension ForecastReport: Printable {
         let exists: Bool
         let outcome: String
         let reservation: String?
+        let newEndpoints: [String]?
+        let interruptsService: Bool
         let changes: [SpecDifference]
         let refusals: [Refusal]
         let steps: [Step]
@@ -110,6 +123,8 @@ extension ForecastReport: Printable {
                 exists: forecast != nil,
                 outcome: summary,
                 reservation: forecast?.reservation,
+                newEndpoints: forecast?.newEndpoints,
+                interruptsService: forecast?.interruptsService ?? false,
                 changes: forecast?.changes ?? [],
                 refusals: (forecast?.problems ?? []).map {
                     .init(field: $0.path, message: $0.message)
@@ -118,6 +133,8 @@ extension ForecastReport: Printable {
                     .init(
                         afterSeconds: act.after.components.seconds,
                         step: "\(act.step)",
+                        kind: act.step.kind,
+                        target: act.step.target,
                         reason: act.reason
                     )
                 }

@@ -56,6 +56,37 @@ extension EndToEndTests {
             }
         }
 
+        @Test func `a value damaged while its member was down is found at the restart`()
+            async throws
+        {
+            try await LoadedCluster.with(.ours) { loaded in
+                let endpoint = try loaded.cluster.endpoints()[1]
+                _ = try await loaded.cluster.etcdctl(["put", "canary", "CANARY-VALUE"])
+                _ = try await loaded.cluster.etcdctl(["get", "canary"], endpoint: endpoint)
+                try await loaded.behindTheOperatorsBack {
+                    // A clean stop writes the database file.
+                    kill(try loaded.process(of: "quickstart-1"), SIGTERM)
+                    try await eventually("quickstart-1 has exited") {
+                        !loaded.cluster.members().contains { $0.name == "quickstart-1" }
+                    }
+                    let file = URL(fileURLWithPath: loaded.data(of: "quickstart-1"))
+                        .appendingPathComponent("member/store/data.mdb")
+                    var bytes = try Data(contentsOf: file)
+                    let sound = Data("CANARY-VALUE".utf8)
+                    try #require(bytes.range(of: sound) != nil)
+                    while let range = bytes.range(of: sound) { bytes[range.lowerBound] = 0x4B }
+                    try bytes.write(to: file)
+                }
+                try await loaded.waitForEvent("DataDiffers")
+                try await loaded.settle(as: LoadedCluster.names(0, 2, 3))
+                for endpoint in try loaded.cluster.endpoints() {
+                    let read = ["get", "canary", "--print-value-only", "--consistency=s"]
+                    let value = try await loaded.cluster.etcdctl(read, endpoint: endpoint).output
+                    #expect(value == "CANARY-VALUE\n")
+                }
+            }
+        }
+
         /// Turns bits near the beginning of the oldest log file, where there are whole records.
         private static func corrupt(_ folder: String) throws {
             let name = try #require(fileNames(in: folder).filter { $0.hasSuffix(".wal") }.min())

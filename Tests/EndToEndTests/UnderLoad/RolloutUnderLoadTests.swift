@@ -55,12 +55,16 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
     }
 
-    @Test func `a single member keeps running until its replacement votes and leads`() async throws
-    {
+    @Test func `a single member restarts in place, and moves without a restart`() async throws {
         try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_4]), replicas: 1) { loaded in
-            let bootstrap = try loaded.journal().count
+            let endpoints = try loaded.cluster.endpoints()
             try loaded.edit("settings: { snapshotCount: 500 }")
-            try await loaded.rolledOut(["quickstart-1"], ["--snapshot-count=500"])
+            try await loaded.rolledOut(["quickstart-0"], ["--snapshot-count=500"])
+            #expect(try loaded.cluster.endpoints() == endpoints)
+
+            let bootstrap = try loaded.journal().count
+            try loaded.move(to: "{ address: 127.0.0.2, basePort: \(RunningCluster.nextPort()) }")
+            try await loaded.settle(as: ["quickstart-1"])
             let steps = try loaded.journal().dropFirst(bootstrap)
                 .filter { $0["result"] as? String == "done" }
                 .compactMap { $0["kind"] as? String }

@@ -1,0 +1,123 @@
+import ClusterAPI
+
+/// Keeps corruption from spreading: the voters' data is compared before a step copies it, gives a
+/// copy a vote, or removes a voter that has data (safety rule 19).
+///
+/// A new member is a copy of the leader. Were it promoted unchecked, it would confirm whatever the
+/// leader holds, and the two could outvote the last sound member.
+struct DataCheck {
+    enum Result {
+        case passed
+        /// A comparison must be made first.
+        case due(reason: String)
+        case held(Note)
+    }
+
+    /// What the check precedes, such as `promoting orders-3`.
+    private let action: String
+    private let member: String
+    /// The leader's data is being copied, so the leader must be among the confirmed voters.
+    private let copies: Bool
+    /// Older comparisons do not count.
+    private let notBefore: Duration
+
+    /// Nil for a step that needs no check.
+    init?(before step: Step, _ seen: Observation) {
+        let recent = seen.now.monotonic - DataCheck.validity
+        switch step {
+        case .addLearner(let name):
+            (action, member, copies, notBefore) = ("adding \(name)", name, true, recent)
+        case .promote(let name):
+            let copied = seen.member(name)?.servingSince ?? recent
+            (action, member, copies) = ("promoting \(name)", name, true)
+            notBefore = max(copied, recent)
+        case .retire(let name, let departure):
+            guard [.scaledDown, .unhealthy].contains(departure.cause),
+                case .read(let record) = seen.record, record.member(name)?.isVoter == true
+            else { return nil }
+            (action, member, copies, notBefore) = ("removing \(name)", name, false, recent)
+        default: return nil
+        }
+    }
+
+    /// - Parameter lost: Members whose data is already known to be lost or wrong.
+    func result(_ seen: Observation, lost: Set<String>) -> Result {
+        guard case .read(let record) = seen.record, let list = seen.memberList else {
+            return .passed
+        }
+        if !copies, lost.contains(member) { return .passed }
+        // A voter with wrong data can still become the leader, so it holds up copies.
+        let voters = list.voterNames(in: record).filter { copies || !lost.contains($0) }
+        guard voters.count > 1 else { return .passed }
+        let due = Result.due(reason: "the voters' data must match before \(action)")
+        guard let last = seen.comparisons.last else { return due }
+        let age = seen.now.monotonic - last.at
+        let verdict = last.verdict(voters: voters, lost: lost)
+        if verdict.isBad, age < DataCheck.validityOfMismatch {
+            let message = "not \(action): \(verdict)"
+            return .held(Note(.degraded, "DataDiffers", message, member: member))
+        }
+        guard last.at >= notBefore else { return due }
+
+        let leader = record.members.first { $0.id == seen.leaderID }?.name ?? seen.leaderID
+        let confirmed = last.confirmed(among: voters)
+        let isConfirmed = copies ? confirmed.contains(leader ?? "") : !confirmed.isEmpty
+        if isConfirmed || seen.spec.maintenance.hashCheck == .zero { return .passed }
+        if age >= DataCheck.retryInterval { return due }
+        let message =
+            "not \(action) yet: too few voters returned a data hash; check `etcdctl endpoint "
+            + "hashkv --cluster`, or set spec.maintenance.hashCheck to 0 to continue without it"
+        // One inconclusive comparison is normal: a compaction or an election can interrupt it.
+        let isRepeated = seen.comparisons.count { $0.confirmed(among: voters).isEmpty } > 1
+        return .held(
+            Note(isRepeated ? .degraded : .underway, "DataUncompared", message, member: member)
+        )
+    }
+
+    private static let validity = Duration.seconds(10)
+    /// A mismatch does not go away by itself, and each comparison reads every database.
+    private static let validityOfMismatch = Duration.seconds(60)
+    static let retryInterval = Duration.seconds(2)
+}
+
+extension HashComparison {
+    /// The voters whose hash at least one other voter shares.
+    fileprivate func confirmed(among voters: [String]) -> [String] {
+        voters.filter { name in
+            guard let answer = answers[name] else { return false }
+            return voters.contains { $0 != name && answers[$0] == answer }
+        }
+    }
+}
+
+extension MemberList {
+    /// Names as a comparison has them: an unmanaged voter goes by its ID.
+    func voterNames(in record: ClusterRecord) -> [String] {
+        entries.filter { !$0.isLearner }.map { entry in
+            record.members.first { $0.id == entry.id }?.name ?? entry.id
+        }
+    }
+}
+
+/// The plan itself if its steps pass the data check, a comparison if one is due, or nil if the
+/// check holds the plan up. Later rules then still get their turn.
+func checkingData(_ plan: Plan, _ seen: Observation, _ findings: inout Findings) -> Plan? {
+    for step in plan.steps {
+        switch DataCheck(before: step, seen)?.result(seen, lost: Set(findings.losses.keys)) {
+        case nil, .passed: continue
+        case .due(let reason): return .act([.compareHashes], because: reason, plan.phase)
+        case .held(let note):
+            findings.notes.append(note)
+            findings.nextStart =
+                findings.nextStart
+                ?? .wait(
+                    for: "the voters' data hashes to match",
+                    because: note.message,
+                    plan.phase,
+                    recheckAfter: DataCheck.retryInterval
+                )
+            return nil
+        }
+    }
+    return plan
+}
