@@ -72,6 +72,11 @@ extension ClusterSpec.Backup {
             case virtualHost = "VirtualHost"
         }
 
+        package enum ServerSideEncryption: String, CaseIterable, Hashable, Sendable {
+            case aes256 = "AES256"
+            case kms = "aws:kms"
+        }
+
         package var bucket = ""
         package var prefix: String?
         package var region = ""
@@ -81,8 +86,29 @@ extension ClusterSpec.Backup {
         package var caFile: String?
         /// Nil: as the environment and the machine say.
         package var credentialsFile: String?
+        /// A profile of `credentialsFile`, or else of the shared AWS files.
+        package var profile: String?
+        /// Nil: the bucket's default.
+        package var serverSideEncryption: ServerSideEncryption?
+        package var kmsKeyID: String?
 
         package init() {}
+
+        /// Looser than AWS's rule, because older buckets and other services allow upper case, `_`
+        /// and `tenant:bucket`.
+        package static func isBucketName(_ name: String) -> Bool {
+            let isPlain = name.allSatisfy { character in
+                character.isASCII && (character.isLetter || character.isNumber)
+                    || "._:-".contains(character)
+            }
+            return isPlain && !name.isEmpty && !hasDotSegment(name)
+        }
+
+        /// HTTP clients and servers resolve `.` and `..` in a URL's path, so such a key would
+        /// address another object, or another bucket.
+        package static func hasDotSegment(_ key: String) -> Bool {
+            key.split(separator: "/").contains { $0 == "." || $0 == ".." }
+        }
     }
 
     /// What backups and restores are measured against.

@@ -116,9 +116,29 @@ extension EtcdCluster {
             "spec.backup.store.s3.credentialsFile",
             optional: \.spec.backup.store.s3[or: .init()].credentialsFile,
             .path,
-            "Path to a file in the format of ~/.aws/credentials; its default profile is used. If "
-                + "unset, credentials come from AWS_ACCESS_KEY_ID and related environment "
-                + "variables, a web identity token, or the container or instance metadata service."
+            "Path to a file in the format of ~/.aws/credentials. If unset, credentials come from "
+                + "AWS_ACCESS_KEY_ID and related environment variables, a web identity token, the "
+                + "files in ~/.aws, or the container or instance metadata service."
+        ),
+        .text(
+            "spec.backup.store.s3.profile",
+            optional: \.spec.backup.store.s3[or: .init()].profile,
+            .any,
+            "Profile to read from credentialsFile, or without that file from ~/.aws/credentials "
+                + "and ~/.aws/config. Takes precedence over credentials in the environment."
+        ),
+        .choice(
+            "spec.backup.store.s3.serverSideEncryption",
+            optional: \.spec.backup.store.s3[or: .init()].serverSideEncryption.word,
+            ClusterSpec.Backup.S3.ServerSideEncryption.allCases.map(\.rawValue),
+            "Server-side encryption to request for every upload. Defaults to the bucket's setting."
+        ),
+        .text(
+            "spec.backup.store.s3.kmsKeyId",
+            optional: \.spec.backup.store.s3[or: .init()].kmsKeyID,
+            .any,
+            "ID or ARN of the KMS key for serverSideEncryption aws:kms. Defaults to the AWS "
+                + "managed key."
         ),
         .choice(
             "spec.backup.retention.policy",
@@ -263,7 +283,7 @@ extension EtcdCluster {
         ),
     ]
 
-    static let restoreRules: [SpecRule<EtcdCluster>] = [
+    static let rebackupStoreRules: [SpecRule<EtcdCluster>] = [
         .error(
             "spec.restore.id",
             cel: CELRule(
@@ -366,7 +386,9 @@ extension EtcdCluster {
         },
     ]
 
-    static let backupRules: [SpecRule<EtcdCluster>] = [
+    static let backupRules: [SpecRule<EtcdCluster>] = backupStoreRules + s3Rules
+
+    private static let backupStoreRules: [SpecRule<EtcdCluster>] = [
         .error(
             "spec.backup.verify.schedule",
             and: "spec.backup.store",
@@ -464,5 +486,12 @@ extension ClusterSpec.Backup.S3.Addressing? {
     fileprivate var word: String? {
         get { self?.rawValue }
         set { self = newValue.flatMap(ClusterSpec.Backup.S3.Addressing.init(rawValue:)) }
+    }
+}
+
+extension ClusterSpec.Backup.S3.ServerSideEncryption? {
+    fileprivate var word: String? {
+        get { self?.rawValue }
+        set { self = newValue.flatMap(ClusterSpec.Backup.S3.ServerSideEncryption.init(rawValue:)) }
     }
 }

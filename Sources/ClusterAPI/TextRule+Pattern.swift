@@ -16,7 +16,8 @@ extension TextRule {
             let first = "(22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)"
             return "^\(first)(\\.\(byte)){3}$"
         case .endpoint: return "^http://[a-z0-9.-]{1,253}:[0-9]{1,5}$"
-        case .webAddress: return "^https?://[A-Za-z0-9.:\\[\\]-]{1,260}$"
+        case .webAddress:
+            return "^https?://[A-Za-z0-9._:\\[\\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*$"
         case .url: return "^https?://[!-~]+$"
         case .clusterName: return "^\(label)(/\(label))?$"
         case .timeZone: return "^[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}$"

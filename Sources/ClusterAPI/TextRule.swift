@@ -12,7 +12,7 @@ package enum TextRule: Hashable, Sendable {
     case address
     /// The URL at which a member talks to clients, without TLS.
     case endpoint
-    /// The URL of a server, without a path.
+    /// The URL of a service, with an optional path.
     case webAddress
     /// Of a file on a web server.
     case url
@@ -81,9 +81,14 @@ package enum TextRule: Hashable, Sendable {
         guard let scheme = ["http://", "https://"].first(where: text.hasPrefix) else {
             return false
         }
-        let host = text.dropFirst(scheme.count).utf8
-        return (1...260).contains(host.count)
-            && host.allSatisfy { isAlphanumeric($0) || ".:-[]".utf8.contains($0) }
+        let rest = text.dropFirst(scheme.count)
+        let host = rest.prefix { $0 != "/" }
+        let isHost = host.utf8.allSatisfy { isAlphanumeric($0) || "._:-[]".utf8.contains($0) }
+        let isPath = rest.dropFirst(host.count).split(separator: "/").allSatisfy { segment in
+            !segment.hasPrefix(".")
+                && segment.utf8.allSatisfy { isAlphanumeric($0) || "._-".utf8.contains($0) }
+        }
+        return !host.isEmpty && isHost && isPath && text.utf8.count <= TextRule.webAddress.maxLength
     }
 
     private static func isURL(_ text: String) -> Bool {
