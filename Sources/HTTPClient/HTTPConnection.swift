@@ -13,6 +13,10 @@ package final class HTTPConnection {
         package var connectTimeout = Duration.seconds(10)
         /// How long not a single byte may move before a request is given up.
         package var stallTimeout = Duration.seconds(60)
+        /// The limit for a whole request, in whole seconds; nil: none.
+        package var requestTimeout: Duration?
+        /// False: `http_proxy` and related environment variables are ignored.
+        package var usesProxy = true
 
         package init() {}
     }
@@ -57,6 +61,13 @@ package final class HTTPConnection {
         _ request: HTTPRequest,
         _ reception: Reception
     ) throws(HTTPError) -> HTTPResponse {
+        // curl sends header values unchecked, so a line break would start another header.
+        for header in request.headers where header.value.contains(where: \.isNewline) {
+            throw HTTPError(
+                kind: .other,
+                description: "\(request.address): the value of \(header.name) has a line break"
+            )
+        }
         // It forgets the options and keeps the connections.
         unsafe curl_easy_reset(handle)
         var headers: UnsafeMutablePointer<curl_slist>?
@@ -119,22 +130,16 @@ package final class HTTPConnection {
             // Else the system's would do as well.
             unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
         }
-        guard let signature = request.signature else {
-            guard request.followsRedirects else { return }
-            unsafe ccurl_set_number(handle, CURLOPT_FOLLOWLOCATION, 1)
-            unsafe ccurl_set_number(handle, CURLOPT_MAXREDIRS, 5)
-            // Never from an encrypted connection to one that is not.
-            let allowed = request.url.hasPrefix("https:") ? "https" : "http,https"
-            unsafe ccurl_set_text(handle, CURLOPT_REDIR_PROTOCOLS_STR, allowed)
-            return
+        if let timeout = configuration.requestTimeout {
+            unsafe ccurl_set_number(handle, CURLOPT_TIMEOUT, Int(timeout.components.seconds))
         }
-        unsafe ccurl_set_text(
-            handle,
-            CURLOPT_AWS_SIGV4,
-            "aws:amz:\(signature.region):\(signature.service)"
-        )
-        unsafe ccurl_set_text(handle, CURLOPT_USERNAME, signature.accessKey)
-        unsafe ccurl_set_text(handle, CURLOPT_PASSWORD, signature.secretKey)
+        if !configuration.usesProxy { unsafe ccurl_set_text(handle, CURLOPT_PROXY, "") }
+        guard request.followsRedirects else { return }
+        unsafe ccurl_set_number(handle, CURLOPT_FOLLOWLOCATION, 1)
+        unsafe ccurl_set_number(handle, CURLOPT_MAXREDIRS, 5)
+        // Never from an encrypted connection to one that is not.
+        let allowed = request.url.hasPrefix("https:") ? "https" : "http,https"
+        unsafe ccurl_set_text(handle, CURLOPT_REDIR_PROTOCOLS_STR, allowed)
     }
 
     private func set(_ method: HTTPRequest.Method, bodyCount: Int64) {

@@ -13,8 +13,7 @@ package struct HTTPRequest: Sendable {
     package var url: String
     package var headers: [(name: String, value: String)]
     package var body: HTTPBody
-    package var signature: Signature?
-    /// Goes where the server says, a few times. Never with a signature, which is for one place.
+    /// Follows a few redirects. Not for signed requests: a signature is valid for one URL.
     package var followsRedirects = false
 
     /// The URL for people: without what may be a secret in it.
@@ -32,31 +31,12 @@ package struct HTTPRequest: Sendable {
         _ method: Method,
         _ url: String,
         headers: [(name: String, value: String)] = [],
-        body: HTTPBody = HTTPBody([]),
-        signature: Signature? = nil
+        body: HTTPBody = HTTPBody([])
     ) {
         self.method = method
         self.url = url
         self.headers = headers
         self.body = body
-        self.signature = signature
-    }
-
-    /// How AWS knows who asks (Signature Version 4). curl signs every header that is set, and takes
-    /// the query as it is written, so its fields must stand in order.
-    package struct Signature: Sendable {
-        package var accessKey: String
-        package var secretKey: String
-        package var region: String
-        /// `s3`, `sts`.
-        package var service: String
-
-        package init(accessKey: String, secretKey: String, region: String, service: String) {
-            self.accessKey = accessKey
-            self.secretKey = secretKey
-            self.region = region
-            self.service = service
-        }
     }
 }
 

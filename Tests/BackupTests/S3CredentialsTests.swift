@@ -25,10 +25,15 @@ import Testing
         let disk = MemoryDisk()
         for (path, text) in files { _ = try disk.file(path, Array(text.utf8)) }
         let address = server.address
+        // Without this, a lookup that falls through would query the real metadata address.
+        let environment = variables.merging(["AWS_EC2_METADATA_SERVICE_ENDPOINT": "SERVER"]) {
+            given,
+            _ in given
+        }
         let credentials = S3Credentials(
             file: nil,
             on: disk,
-            variable: { variables[$0]?.replacing("SERVER", with: address) },
+            variable: { environment[$0]?.replacing("SERVER", with: address) },
             now: { noon }
         )
         return try credentials.current(region: "eu-central-1")
@@ -91,9 +96,10 @@ import Testing
         let address = server.address
         let end = try #require(Timestamp("2026-11-22T18:00:00Z"))
         var left = Duration.seconds(301)
+        let names = ["AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_EC2_METADATA_SERVICE_ENDPOINT"]
         let credentials = S3Credentials(
             file: nil,
-            variable: { $0 == "AWS_CONTAINER_CREDENTIALS_FULL_URI" ? address : nil },
+            variable: { names.contains($0) ? address : nil },
             now: { end.advanced(by: .zero - left) }
         )
         func accessKey() throws -> String {

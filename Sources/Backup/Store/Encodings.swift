@@ -39,3 +39,17 @@ func escapedForXML(_ text: String) -> String {
     }
     return escaped
 }
+
+/// The text without leading and trailing whitespace.
+func trimmed(_ text: some StringProtocol) -> String {
+    var result = String(text.drop { $0.isWhitespace })
+    while result.last?.isWhitespace == true { result.removeLast() }
+    return result
+}
+
+/// A base URL in the form that a path can be appended to.
+package func withoutTrailingSlashes(_ url: String) -> String {
+    var result = url
+    while result.hasSuffix("/") { result.removeLast() }
+    return result
+}

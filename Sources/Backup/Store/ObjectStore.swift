@@ -54,11 +54,14 @@ package struct StoredObject: Hashable, Sendable {
     package let size: Int64
     /// By the store's clock.
     package let stored: Timestamp
+    /// The object is in an archive storage class and cannot be read until it is restored.
+    package var isArchived = false
 
-    package init(name: String, size: Int64, stored: Timestamp) {
+    package init(name: String, size: Int64, stored: Timestamp, isArchived: Bool = false) {
         self.name = name
         self.size = size
         self.stored = stored
+        self.isArchived = isArchived
     }
 }
 

@@ -1,78 +1,110 @@
 package import ClusterAPI
-import FoundationEssentials
-import HTTPClient
 package import Storage
 
-/// Finds out who to be for S3, in the order in which AWS's own programs look: a file that the spec
-/// names, the environment, a web identity, the container's, the machine's.
+/// Finds and renews the credentials for S3.
 ///
-/// What ends is renewed five minutes before, and when a store says that it has ended.
+/// The spec's file or profile is used if it names one. Otherwise the order is that of the AWS SDKs:
+/// keys in the environment, a web identity, the shared files, the container, the instance. A source
+/// that is configured but unusable is an error, because the next one would be another identity.
 package final class S3Credentials {
     package struct Known: Hashable, Sendable {
-        package var accessKey: String
-        package var secretKey: String
-        package var token: String?
-        /// Nil: they do not end by themselves.
-        var ends: Timestamp?
+        package let accessKey: String
+        package let secretKey: String
+        package let token: String?
+        /// Nil if the source reports none.
+        let expiry: Timestamp?
+
+        package init(
+            accessKey: String,
+            secretKey: String,
+            token: String? = nil,
+            expiry: Timestamp? = nil
+        ) {
+            self.accessKey = accessKey
+            self.secretKey = secretKey
+            self.token = token == "" ? nil : token
+            self.expiry = expiry
+        }
     }
 
+    private static let renewalMargin = Duration.seconds(300)
+    private static let renewalRetryInterval = Duration.seconds(30)
+
     private let file: String?
+    private let profileName: String?
     private let disk: any Disk
     private let variable: (String) -> String?
     private let now: () -> Timestamp
-    private let connection: HTTPConnection
-    private var known: Known?
-
-    private static let margin = Duration.seconds(300)
+    private let services: CredentialServices
+    private var cached: Known?
+    /// When to replace `cached`; nil: only after the store rejects it.
+    private var renewalTime: Timestamp?
 
     /// - Parameters:
-    ///   - file: In the form of `~/.aws/credentials`; of its profiles `default` counts.
-    ///   - variable: The environment.
+    ///   - file: In the format of `~/.aws/credentials`.
+    ///   - profile: A profile of `file`, or else of the shared files.
+    ///   - variable: Looks up an environment variable. Empty ones count as unset.
     package init(
         file: String?,
+        profile: String? = nil,
         on disk: any Disk = FileDisk(),
         variable: @escaping (String) -> String?,
         now: @escaping () -> Timestamp
     ) {
+        let nonEmpty: (String) -> String? = { name in
+            guard let value = variable(name), !value.isEmpty else { return nil }
+            return value
+        }
         self.file = file
+        profileName = profile == "" ? nil : profile
         self.disk = disk
-        self.variable = variable
+        self.variable = nonEmpty
         self.now = now
-        var settings = HTTPConnection.Configuration()
-        // Where there is no such service nobody answers at all.
-        settings.connectTimeout = .seconds(2)
-        connection = HTTPConnection(settings)
+        services = CredentialServices(variable: nonEmpty)
     }
+
+    /// The file of trusted certificates that the environment names.
+    var caBundle: String? { variable("AWS_CA_BUNDLE") }
 
     package func current(region: String) throws(StoreError) -> Known {
-        if let known, known.ends.map({ now().advanced(by: S3Credentials.margin) < $0 }) ?? true {
-            return known
+        if let cached {
+            guard let renewalTime, renewalTime <= now() else { return cached }
         }
-        let found = try find(region: region)
-        known = found
-        return found
+        do throws(StoreError) {
+            let found = try find(region: region)
+            cached = found
+            renewalTime = found.expiry?.advanced(by: .zero - S3Credentials.renewalMargin)
+            return found
+        } catch {
+            // A failed renewal matters only once the old keys have expired.
+            guard let cached, let expiry = cached.expiry, now() < expiry else { throw error }
+            renewalTime = min(expiry, now().advanced(by: S3Credentials.renewalRetryInterval))
+            return cached
+        }
     }
 
-    /// A store has refused them. True when they may be others the next time.
+    /// Makes the next call of `current` look the credentials up again, after a store rejected them.
+    /// Returns false if that cannot give other ones.
     func expire() -> Bool {
-        guard known?.token != nil || file != nil else { return false }
-        defer { known = nil }
-        return known != nil
+        guard let cached else { return false }
+        let isFromEnvironment = cached.accessKey == variable("AWS_ACCESS_KEY_ID")
+        guard cached.token != nil || file != nil || !isFromEnvironment else { return false }
+        renewalTime = Timestamp(seconds: 0)
+        return true
     }
 
     private func find(region: String) throws(StoreError) -> Known {
-        if let file { return try read(file) }
-        if let accessKey = variable("AWS_ACCESS_KEY_ID"),
-            let secretKey = variable("AWS_SECRET_ACCESS_KEY")
-        {
-            let token = variable("AWS_SESSION_TOKEN")
-            return Known(accessKey: accessKey, secretKey: secretKey, token: token)
+        if let file { return try fromCredentialsFile(file) }
+        if profileName == nil, let found = try fromEnvironment(region: region) { return found }
+        if let found = try fromSharedFiles(region: region) { return found }
+        if let found = try fromContainer() { return found }
+        if let found = try services.instanceCredentials() { return found }
+        if cached?.expiry != nil {
+            throw StoreError(
+                .unavailable,
+                "cannot renew the S3 credentials: the instance metadata service returned none"
+            )
         }
-        if let role = variable("AWS_ROLE_ARN"), let file = variable("AWS_WEB_IDENTITY_TOKEN_FILE") {
-            return try assume(role, with: file, region: region)
-        }
-        if let found = try ofContainer() { return found }
-        if let found = try ofMachine() { return found }
         throw StoreError(
             .misconfigured,
             "no S3 credentials found",
@@ -81,158 +113,98 @@ package final class S3Credentials {
         )
     }
 
-    // MARK: - A file
+    // MARK: - Sources
 
-    private func read(_ path: String) throws(StoreError) -> Known {
-        let text: String
-        do throws(DiskError) {
-            text = String(decoding: try disk.read(path, maxSize: 64 << 10), as: UTF8.self)
-        } catch {
-            throw StoreError(
-                .misconfigured,
-                error.description,
-                remedy: "check spec.backup.store.s3.credentialsFile"
-            )
-        }
-        var values: [String: String] = [:]
-        var profile = "default"
-        for line in text.split(whereSeparator: \.isNewline) {
-            let line = line.trimmingPrefix { $0.isWhitespace }
-            if line.hasPrefix("[") { profile = String(line.dropFirst().prefix { $0 != "]" }) }
-            guard profile == "default", !line.hasPrefix("#"),
-                let sign = line.firstIndex(of: "=")
-            else { continue }
-            values[line[..<sign].filter { !$0.isWhitespace }] =
-                line[line.index(after: sign)...].filter { !$0.isWhitespace }
-        }
-        guard let accessKey = values["aws_access_key_id"],
-            let secretKey = values["aws_secret_access_key"]
-        else {
-            throw StoreError(
-                .misconfigured,
-                "\(path) lacks aws_access_key_id or aws_secret_access_key in profile default",
-                remedy: "use the format of ~/.aws/credentials"
-            )
-        }
-        let token = values["aws_session_token"]
-        return Known(accessKey: accessKey, secretKey: secretKey, token: token)
+    private func fromCredentialsFile(_ path: String) throws(StoreError) -> Known {
+        var profile = AWSProfile(name: profileName ?? "default")
+        profile.merge(try read(path, remedy: "check spec.backup.store.s3.credentialsFile"))
+        guard let keys = profile.keys else { throw unusable(profile, in: path) }
+        return keys
     }
 
-    // MARK: - A web identity
-
-    private func assume(
-        _ role: String,
-        with file: String,
-        region: String
-    ) throws(StoreError) -> Known {
-        let token: String
-        do throws(DiskError) {
-            token = String(decoding: try disk.read(file, maxSize: 64 << 10), as: UTF8.self)
-        } catch {
-            throw StoreError(.misconfigured, error.description)
-        }
-        let base = variable("AWS_ENDPOINT_URL_STS") ?? "https://sts.\(region).amazonaws.com"
-        let fields = [
-            ("Action", "AssumeRoleWithWebIdentity"), ("RoleArn", role),
-            ("RoleSessionName", variable("AWS_ROLE_SESSION_NAME") ?? "etcd-operator"),
-            ("Version", "2011-06-15"), ("WebIdentityToken", token),
-        ]
-        let form = fields.map { "\($0)=\(percentEncoded($1))" }.joined(separator: "&")
-        let answer = try ask(
-            HTTPRequest(
-                .post,
-                "\(base)/",
-                headers: [("Content-Type", "application/x-www-form-urlencoded")],
-                body: HTTPBody(Array(form.utf8))
-            )
-        )
-        let result = XMLTree(answer.body)?.child("AssumeRoleWithWebIdentityResult")?
-            .child("Credentials")
-        guard let result, let accessKey = result["AccessKeyId"],
-            let secretKey = result["SecretAccessKey"]
-        else {
-            throw StoreError(
-                .denied,
-                "cannot assume role \(role) with the web identity token in \(file): "
-                    + "HTTP status \(answer.status)"
-            )
-        }
-        return Known(
-            accessKey: accessKey,
-            secretKey: secretKey,
-            token: result["SessionToken"],
-            ends: result["Expiration"].flatMap { Timestamp($0) }
-        )
-    }
-
-    // MARK: - Metadata services
-
-    private struct Document: Decodable {
-        let AccessKeyId: String
-        let SecretAccessKey: String
-        let Token: String?
-        let Expiration: String?
-    }
-
-    /// Nil where there is no container that has any.
-    private func ofContainer() throws(StoreError) -> Known? {
-        let full = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")
-        let relative = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
-        guard let url = full ?? relative.map({ "http://169.254.170.2\($0)" }) else { return nil }
-        var secret = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN")
-        if let file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") {
-            do throws(DiskError) {
-                secret = String(decoding: try disk.read(file, maxSize: 64 << 10), as: UTF8.self)
-            } catch {
-                throw StoreError(.misconfigured, error.description)
+    private func fromEnvironment(region: String) throws(StoreError) -> Known? {
+        if let accessKey = variable("AWS_ACCESS_KEY_ID") {
+            guard let secretKey = variable("AWS_SECRET_ACCESS_KEY") else {
+                throw StoreError(
+                    .misconfigured,
+                    "AWS_ACCESS_KEY_ID is set without AWS_SECRET_ACCESS_KEY",
+                    remedy: "set both or neither"
+                )
             }
+            let token = variable("AWS_SESSION_TOKEN")
+            return Known(accessKey: accessKey, secretKey: secretKey, token: token)
         }
-        let headers = secret.map { [("Authorization", $0)] } ?? []
-        return try known(in: try ask(HTTPRequest(.get, url, headers: headers)), from: url)
+        guard let role = variable("AWS_ROLE_ARN"),
+            let path = variable("AWS_WEB_IDENTITY_TOKEN_FILE")
+        else { return nil }
+        let token = try read(path, remedy: "check AWS_WEB_IDENTITY_TOKEN_FILE")
+        return try services.assumeRole(role, webIdentityToken: token, region: region)
     }
 
-    /// Nil where this is no machine of AWS's, or one without a role.
-    private func ofMachine() throws(StoreError) -> Known? {
-        if variable("AWS_EC2_METADATA_DISABLED") == "true" { return nil }
-        let base = variable("AWS_EC2_METADATA_SERVICE_ENDPOINT") ?? "http://169.254.169.254"
-        let lifetime = [("X-aws-ec2-metadata-token-ttl-seconds", "21600")]
-        let first = HTTPRequest(.put, "\(base)/latest/api/token", headers: lifetime)
-        // Elsewhere nobody listens there.
-        guard let session = try? connection.send(first), session.isSuccess else { return nil }
-        let token = String(decoding: session.body, as: UTF8.self)
-        let headers = [("X-aws-ec2-metadata-token", token)]
-        let place = "\(base)/latest/meta-data/iam/security-credentials/"
-        let roles = try ask(HTTPRequest(.get, place, headers: headers))
-        let text = String(decoding: roles.body, as: UTF8.self)
-        guard roles.isSuccess, let role = text.split(whereSeparator: \.isNewline).first else {
-            return nil
+    /// Returns nil only if no profile was chosen and the default one configures no credentials.
+    private func fromSharedFiles(region: String) throws(StoreError) -> Known? {
+        var profile = AWSProfile(name: profileName ?? variable("AWS_PROFILE") ?? "default")
+        let paths = [
+            variable("AWS_CONFIG_FILE") ?? "~/.aws/config",
+            variable("AWS_SHARED_CREDENTIALS_FILE") ?? "~/.aws/credentials",
+        ].map { expandingHome($0) }
+        for path in paths where !path.hasPrefix("~") {
+            // As in the SDKs, a file in an inaccessible directory counts as absent: after `sudo`,
+            // HOME may be another user's.
+            guard let status = try? disk.status(path), status.size > 0 else { continue }
+            profile.merge(try read(path, remedy: "make it readable for the operator's user"))
         }
-        let answer = try ask(HTTPRequest(.get, place + role, headers: headers))
-        return try known(in: answer, from: place + role)
+        if let role = profile.settings["role_arn"] {
+            // Keys beside a role are only for assuming that role.
+            if let path = profile.settings["web_identity_token_file"] {
+                let token = try read(path, remedy: "check web_identity_token_file")
+                return try services.assumeRole(role, webIdentityToken: token, region: region)
+            }
+        } else if let keys = profile.keys {
+            return keys
+        }
+        let isChosen = profileName != nil || profile.name != "default"
+        guard isChosen || profile.hasAnyKey || profile.unsupportedSetting != nil else { return nil }
+        throw unusable(profile, in: paths.joined(separator: " or "))
     }
 
-    private func known(in answer: HTTPResponse, from url: String) throws(StoreError) -> Known {
-        guard answer.isSuccess,
-            let found = try? JSONDecoder().decode(Document.self, from: Data(answer.body))
-        else {
-            throw StoreError(
-                .denied,
-                "cannot get S3 credentials from \(url): HTTP status \(answer.status)"
+    private func fromContainer() throws(StoreError) -> Known? {
+        guard let endpoint = try ContainerEndpoint.find(variable: variable) else { return nil }
+        var token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN")
+        if let path = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") {
+            token = try read(path, remedy: "check AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")
+        }
+        return try services.containerCredentials(at: endpoint, token: token)
+    }
+
+    // MARK: - Files
+
+    private func expandingHome(_ path: String) -> String {
+        guard path.hasPrefix("~/"), let home = variable("HOME") else { return path }
+        return "\(withoutTrailingSlashes(home))\(path.dropFirst())"
+    }
+
+    /// The text of a file, without surrounding whitespace.
+    private func read(_ path: String, remedy: String) throws(StoreError) -> String {
+        do throws(DiskError) {
+            return trimmed(String(decoding: try disk.read(path, maxSize: 1 << 20), as: UTF8.self))
+        } catch {
+            throw StoreError(.misconfigured, error.description, remedy: remedy)
+        }
+    }
+
+    private func unusable(_ profile: AWSProfile, in files: String) -> StoreError {
+        if let setting = profile.unsupportedSetting {
+            return StoreError(
+                .misconfigured,
+                "profile \(profile.name) in \(files) uses \(setting), which is not supported",
+                remedy: "set spec.backup.store.s3.profile or credentialsFile to use access keys"
             )
         }
-        return Known(
-            accessKey: found.AccessKeyId,
-            secretKey: found.SecretAccessKey,
-            token: found.Token,
-            ends: found.Expiration.flatMap { Timestamp($0) }
+        return StoreError(
+            .misconfigured,
+            "\(files) lacks aws_access_key_id or aws_secret_access_key in profile \(profile.name)",
+            remedy: "add both under [\(profile.name)], or choose another profile"
         )
-    }
-
-    private func ask(_ request: HTTPRequest) throws(StoreError) -> HTTPResponse {
-        do throws(HTTPError) {
-            return try connection.send(request)
-        } catch {
-            throw StoreError(.unavailable, "cannot get S3 credentials: \(error)")
-        }
     }
 }

@@ -19,7 +19,9 @@ final class XMLTree {
     /// Nil for what is no XML, or deeper than any answer.
     convenience init?(_ bytes: [UInt8]) {
         let reader = Reader()
-        let parser = XMLParser(data: Data(bytes))
+        // Some stores send whitespace to keep the connection open while they complete an upload.
+        let document = bytes.drop { $0 <= UInt8(ascii: " ") }
+        let parser = XMLParser(data: Data(document))
         parser.shouldProcessNamespaces = true
         parser.delegate = reader
         guard parser.parse(), let root = reader.root else { return nil }

@@ -9,7 +9,7 @@ extension ClusterSpec.Backup {
         return store.s3.map { s3 in
             // A bucket of the same name elsewhere has other backups.
             "s3://\(s3.bucket)\(s3.prefix.map { "/\($0)" } ?? "")"
-                + (s3.endpoint.map { " at \($0)" } ?? "")
+                + (s3.endpoint.map { " at \(withoutTrailingSlashes($0))" } ?? "")
         }
     }
 
@@ -60,8 +60,11 @@ extension BackupSeries {
         )
         configuration.isVirtualHost = s3.addressing == .virtualHost
         configuration.trustedCertificates = s3.caFile
+        configuration.serverSideEncryption = s3.serverSideEncryption
+        configuration.kmsKeyID = s3.kmsKeyID
         let credentials = S3Credentials(
             file: s3.credentialsFile,
+            profile: s3.profile,
             variable: { environment($0) },
             now: wallNow
         )

@@ -1,0 +1,54 @@
+/// The settings of one profile, merged from files such as `~/.aws/config` and `~/.aws/credentials`.
+struct AWSProfile {
+    let name: String
+    /// By key in lower case. Empty values are left out.
+    private(set) var settings: [String: String] = [:]
+
+    /// Settings that select a source of credentials which is not implemented.
+    private static let unsupportedSettings = [
+        "role_arn", "sso_session", "sso_start_url", "sso_account_id", "credential_process",
+        "login_session",
+    ]
+
+    init(name: String) { self.name = name }
+
+    /// Adds the settings under `[name]` or `[profile name]`, which replace earlier ones. Lines
+    /// before the first section belong to `default`.
+    mutating func merge(_ text: String) {
+        var section = "default"
+        let content = text.drop { $0 == "\u{FEFF}" }
+        for rawLine in content.split(whereSeparator: \.isNewline) {
+            let line = trimmed(rawLine)
+            if line.hasPrefix("#") || line.hasPrefix(";") { continue }
+            if line.hasPrefix("[") {
+                section = trimmed(line.dropFirst().prefix { $0 != "]" })
+                if section.hasPrefix("profile ") {
+                    section = trimmed(section.dropFirst("profile ".count))
+                }
+            } else if section == name, let sign = line.firstIndex(of: "=") {
+                let value = trimmed(line[sign...].dropFirst())
+                if !value.isEmpty { settings[trimmed(line[..<sign]).lowercased()] = value }
+            }
+        }
+    }
+
+    var keys: S3Credentials.Known? {
+        guard let accessKey = settings["aws_access_key_id"],
+            let secretKey = settings["aws_secret_access_key"]
+        else { return nil }
+        return S3Credentials.Known(
+            accessKey: accessKey,
+            secretKey: secretKey,
+            token: settings["aws_session_token"] ?? settings["aws_security_token"]
+        )
+    }
+
+    /// True if either key is set, even without the other.
+    var hasAnyKey: Bool {
+        settings["aws_access_key_id"] != nil || settings["aws_secret_access_key"] != nil
+    }
+
+    var unsupportedSetting: String? {
+        AWSProfile.unsupportedSettings.first { settings[$0] != nil }
+    }
+}

@@ -1,0 +1,95 @@
+import HTTPClient
+
+/// An error response of S3 or STS.
+struct S3Failure {
+    private let status: Int
+    /// Empty if the response has no error document, as for HEAD.
+    let code: String
+    private let message: String
+    private let bucketRegion: String?
+
+    private static let transientCodes: Set<String> = [
+        "InternalError", "SlowDown", "ServiceUnavailable", "RequestTimeout", "Throttling",
+        "ThrottlingException", "IDPCommunicationError", "KMS.ThrottlingException",
+        "KMS.KMSInternalException",
+    ]
+
+    init(_ response: HTTPResponse) {
+        let root = XMLTree(response.body)
+        // STS wraps the error in an ErrorResponse.
+        let document = root?.name == "ErrorResponse" ? root?.child("Error") : root
+        status = response.status
+        code = document?["Code"] ?? ""
+        message = document?["Message"] ?? ""
+        bucketRegion = response.headers["x-amz-bucket-region"]
+    }
+
+    /// The same request may succeed later. Some of these codes come with status 400 or 200.
+    var isTransient: Bool {
+        if S3Failure.transientCodes.contains(code) { return true }
+        return status == 429 || (status >= 500 && status != 501)
+    }
+
+    /// Renewed credentials may help. Expired ones give 400, without a code in response to HEAD.
+    var mayNeedNewCredentials: Bool {
+        if status == 400 { return code.isEmpty || code == "ExpiredToken" }
+        return status == 403 && code != "InvalidObjectState"
+    }
+
+    /// The error code and the server's message.
+    var summary: String {
+        let name = code.isEmpty ? "HTTP status \(status)" : code
+        return message.isEmpty ? name : "\(name): \(message)"
+    }
+
+    /// A missing KMS permission is a plain AccessDenied, which only the message tells apart.
+    private var concernsKMSKey: Bool {
+        if code.lowercased().hasPrefix("kms") { return true }
+        let marks: [String] = ["kms:", "KMS", "master key"]
+        return code == "AccessDenied" && marks.contains { message.contains($0) }
+    }
+
+    /// - Parameter name: The requested object; nil for a request to the bucket.
+    func error(in place: String, object name: String?) -> StoreError {
+        let location = name.map { "\(place)/\($0)" } ?? place
+        let what = "\(location): \(summary)"
+        if isTransient { return StoreError(.unavailable, what) }
+        if concernsKMSKey {
+            return StoreError(
+                .denied,
+                what,
+                remedy: "check that the KMS key is enabled and that the credentials have "
+                    + "kms:GenerateDataKey and kms:Decrypt on it"
+            )
+        }
+        switch (code, status) {
+        case ("InvalidObjectState", _):
+            return StoreError(
+                .denied,
+                "\(location): the object is archived and must be restored first",
+                remedy: "run `aws s3api restore-object` on it and wait for that to finish"
+            )
+        case ("NoSuchBucket", _):
+            return StoreError(.misconfigured, what, remedy: "create the bucket or correct its name")
+        case ("RequestTimeTooSkewed", _):
+            return StoreError(
+                .denied,
+                what,
+                remedy: "correct this machine's clock (`timedatectl set-ntp true`)"
+            )
+        case ("AuthorizationHeaderMalformed", _), ("PermanentRedirect", _), (_, 301):
+            let region = bucketRegion.map { " to \($0)" } ?? ""
+            return StoreError(.misconfigured, what, remedy: "correct the bucket's region\(region)")
+        case (_, 403), (_, 401):
+            return StoreError(.denied, what, remedy: "check the credentials and their permissions")
+        case (_, 404) where name == nil:
+            return StoreError(
+                .misconfigured,
+                what,
+                remedy: "check the bucket's name, and that the endpoint does not include it"
+            )
+        case (_, 404): return StoreError(.notFound, what)
+        default: return StoreError(.other, what)
+        }
+    }
+}
