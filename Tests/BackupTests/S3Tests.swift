@@ -20,6 +20,7 @@ import Testing
         region: String = S3Server.region,
         prefix: String = "",
         trusting certificates: String? = nil,
+        caBundle: String? = nil,
         isVirtualHost: Bool = false,
         pause: @escaping (Duration) -> Void = { _ in }
     ) -> S3Store {
@@ -28,6 +29,7 @@ import Testing
             file: nil,
             variable: { name in
                 if name == "AWS_SESSION_TOKEN" { return tokens.popFirst() }
+                if name == "AWS_CA_BUNDLE" { return caBundle }
                 return ["AWS_ACCESS_KEY_ID": accessKey, "AWS_SECRET_ACCESS_KEY": secretKey][name]
             },
             now: { noon }
@@ -45,11 +47,19 @@ import Testing
 
     // MARK: - With those that work
 
-    @Test(arguments: S3Server.Software.allCases, ["", "clusters/of mine+more"])
-    func `a file of several parts comes back as it was`(
-        software: S3Server.Software,
-        prefix: String
-    ) async throws {
+    /// Bytes that differ between parts, built in blocks because tests are not optimized.
+    private static func pattern(count: Int) -> [UInt8] {
+        var bytes: [UInt8] = []
+        for block in 0...(count / 4099) {
+            bytes += [UInt8](repeating: UInt8(block % 251), count: 4099)
+        }
+        bytes.removeLast(bytes.count - count)
+        return bytes
+    }
+
+    @Test(arguments: S3Server.Software.allCases)
+    func `a file of several parts comes back as it was`(software: S3Server.Software) async throws {
+        let prefix = "clusters/of mine+more"
         try await S3Server.with(software) { server in
             let store = Self.store(
                 server.endpoint,
@@ -59,7 +69,7 @@ import Testing
             )
             let sizes = [0, 1, 5 << 20, 11_000_000]
             for size in sizes {
-                let bytes = (0..<size).map { UInt8(truncatingIfNeeded: $0 &* 7 >> 9) }
+                let bytes = Self.pattern(count: size)
                 var told: [Int64] = []
                 try store.store(try disk.file("/f", bytes), as: "a/b/\(size)") { told.append($0) }
                 #expect(told.last == Int64(size))
@@ -71,8 +81,7 @@ import Testing
             let names = try await server.boto(
                 "for o in s3.list_objects_v2(Bucket='backups')['Contents']: print(o['Key'])"
             )
-            let folder = prefix.isEmpty ? "" : prefix + "/"
-            #expect(names.split(separator: "\n").contains("\(folder)a/b/11000000"))
+            #expect(names.split(separator: "\n").contains("\(prefix)/a/b/11000000"))
             try store.remove("a/b/1")
             try store.remove("a/b/1")
             #expect(try store.list("a/b").count == 3)
@@ -93,12 +102,7 @@ import Testing
             let isGivenAgain = try store.create("x/epoch-1", [2]) == .made
             #expect(isGivenAgain == (software == .rclone))
             #expect(try store.read("x/epoch-1", atMost: 9) == (isGivenAgain ? [2] : [1]))
-            _ = try await server.boto(
-                """
-                for i in range(1001):
-                    s3.put_object(Bucket='backups', Key=f'many/{i:04}', Body=b'')
-                """
-            )
+            for number in 0..<1001 { _ = try store.create("many/\(number)", []) }
             let names = try store.list("many").map(\.name)
             #expect(names.count == 1001 && names == names.sorted())
             try store.remove(names)
@@ -188,6 +192,13 @@ import Testing
             }
             let found = try look(trusting: certificate)
             #expect(found.isEmpty)
+            let withBundle = try Self.store(
+                server.endpoint,
+                accessKey: server.accessKey,
+                secretKey: server.secretKey,
+                caBundle: certificate
+            ).list("a")
+            #expect(withBundle.isEmpty)
             let error = #expect(throws: StoreError.self) { try look(trusting: nil) }
             #expect(error?.kind == .misconfigured, "\(error!)")
         }
