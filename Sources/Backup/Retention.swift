@@ -11,6 +11,10 @@ package enum Retention {
     /// Those of the present life that stay whatever the policy says.
     package static let least = 3
 
+    /// With continuous backup, every point in time this recent stays restorable. After a restore,
+    /// all earlier ones do for this long.
+    package static let recoveryWindow = Duration.seconds(86_400)
+
     /// Judges the backups of one cluster, in their order.
     ///
     /// The newest three and a quarter of the rest at most go at one time, so that a clock or a
@@ -23,20 +27,34 @@ package enum Retention {
     ///   - limit: None can be of a later time (`Contents.limit`): one that says so was taken while
     ///     a clock was wrong, and must not outlive those that were taken since.
     ///   - restored: The backup that a recent restore went on from; it stays (safety rule 30).
+    ///   - restoreTime: When the cluster was last restored.
+    ///   - isContinuous: The cluster writes a delta log.
     package static func verdicts(
         on backups: [Backup],
         _ policy: ClusterSpec.Backup.Retention,
         at now: Timestamp,
         upTo limit: Timestamp? = nil,
-        restored: String? = nil
+        restored: String? = nil,
+        restoreTime: Timestamp? = nil,
+        isContinuous: Bool = false
     ) -> [Verdict] {
         let byTime = backups.sorted { ($0.time, $0.name) < ($1.time, $1.name) }
         let ordered = byTime.withoutFuture(limit)
         let present = ordered.last?.lineage
+        let isRestoreRecent = restoreTime.map { now.since($0) < recoveryWindow } ?? false
         var verdicts: [Verdict] = []
         for lineage in ordered.map(\.lineage).uniqued {
             let own = ordered.filter { $0.lineage == lineage }
             var reasons = reasons(to: own, policy, at: now)
+            if isContinuous {
+                for backup in needed(of: own, toCover: recoveryWindow, at: now) {
+                    reasons[backup.name] = "needed to restore any time of the last day"
+                }
+            }
+            // The restore may have gone to the wrong point in time.
+            if isRestoreRecent, lineage != present {
+                for backup in own { reasons[backup.name] = "taken before a recent restore" }
+            }
             for backup in own where backup.name == restored {
                 reasons[backup.name] = "used by the last restore"
             }
@@ -63,26 +81,40 @@ package enum Retention {
         return verdicts
     }
 
-    /// Why the policy wants backups, by their names.
+    /// The backups of a period and the last one before it, which covers its start.
+    private static func needed(
+        of backups: [Backup],
+        toCover period: Duration,
+        at now: Timestamp
+    ) -> ArraySlice<Backup> {
+        let start = now.advanced(by: .zero - period)
+        let first = backups.lastIndex { $0.time <= start } ?? 0
+        return backups[first...]
+    }
+
+    /// Why the policy keeps backups, by their names.
+    ///
+    /// `keepLast` and `window` add to any policy. A stored spec has every default filled in, so a
+    /// field counts as set only if it differs from its default. Exponential always honors
+    /// `keepLast`, which covers `keepLast: 7` without a policy.
     private static func reasons(
         to backups: [Backup],
         _ policy: ClusterSpec.Backup.Retention,
         at now: Timestamp
     ) -> [String: String] {
+        let defaults = ClusterSpec.Backup.Retention()
         var reasons: [String: String] = [:]
-        switch policy.policy {
-        case .keepLast:
+        if policy.policy != .window || policy.keepLast != defaults.keepLast {
             for backup in backups.suffix(policy.keepLast) {
                 reasons[backup.name] = "one of the last \(policy.keepLast) backups"
             }
-        case .window:
-            let start = now.advanced(by: .zero - policy.window)
-            // What is older than the window reaches into it as far as nothing newer does.
-            let first = backups.lastIndex { $0.time <= start } ?? 0
-            for backup in backups[first...] {
+        }
+        if policy.policy == .window || policy.window != defaults.window {
+            for backup in needed(of: backups, toCover: policy.window, at: now) {
                 reasons[backup.name] = "needed to cover the last \(policy.window.text)"
             }
-        case .exponential:
+        }
+        if policy.policy == .exponential {
             let hour: Int64 = 3600
             let periods = [("hour", hour, 24), ("day", 24 * hour, 7), ("week", 168 * hour, 4)]
             for (name, length, count) in periods {

@@ -15,13 +15,19 @@ import Testing
     }
 
     /// The ages of the backups that stay, in hours, after a backup every `hours` for `days`.
-    private func ages(_ policy: Policy, every hours: Int, for days: Int) -> [Int] {
+    private func ages(
+        _ policy: Policy,
+        every hours: Int,
+        for days: Int,
+        isContinuous: Bool = false
+    ) -> [Int] {
         var kept: [Backup] = []
         var now = noon
         for number in 0..<(days * 24 / hours) {
             now = noon.advanced(by: .seconds(3600 * hours * number))
             kept.append(backup("full-\(100_000 + number)", at: now))
-            kept = Retention.verdicts(on: kept, policy, at: now).filter(\.isKept).map(\.backup)
+            kept = Retention.verdicts(on: kept, policy, at: now, isContinuous: isContinuous)
+                .filter(\.isKept).map(\.backup)
         }
         return kept.map { Int(now.since($0.time).components.seconds) / 3600 }
     }
@@ -37,6 +43,74 @@ import Testing
         #expect(ages(policy(.keepLast, keepLast: 5), every: 1, for: 3) == [4, 3, 2, 1, 0])
         // The last one before the window begins covers its first moments.
         #expect(ages(policy(.window, days: 1), every: 6, for: 9) == [24, 18, 12, 6, 0])
+    }
+
+    /// Twelve backups within one hour, of which Exponential alone would keep only the last.
+    private static let burst: [Backup] = (10..<22).map { number in
+        backup("full-\(number)", at: noon.advanced(by: .seconds(number)))
+    }
+
+    /// How many backups are left once retention has nothing more to delete.
+    private func countKept(of all: [Backup], _ judge: ([Backup]) -> [Retention.Verdict]) -> Int {
+        var left = all
+        for _ in all { left = judge(left).filter(\.isKept).map(\.backup) }
+        return left.count
+    }
+
+    @Test(arguments: [7, 10])
+    func `keepLast without a policy adds to the default policy`(keepLast: Int) {
+        var policy = Policy()
+        policy.keepLast = keepLast
+        let now = noon.advanced(by: .seconds(60))
+        let count = countKept(of: Self.burst) { Retention.verdicts(on: $0, policy, at: now) }
+        #expect(count == keepLast)
+        #expect(ages(policy, every: 1, for: 60) == ages(Policy(), every: 1, for: 60))
+    }
+
+    @Test func `window without a policy adds to the default policy`() {
+        let byDefault = ages(Policy(), every: 1, for: 60)
+        let expected = Set(byDefault).union(0...48)
+        #expect(Set(ages(policy(.exponential, days: 2), every: 1, for: 60)) == expected)
+    }
+
+    @Test(arguments: ["window: 30d", "window: 2d", "policy: Exponential"])
+    func `only the default window without a policy selects policy Window`(field: String) throws {
+        let words = field.split(separator: ": ").map { String($0) }
+        func map(_ key: String, _ value: FieldTree) -> FieldTree {
+            FieldTree(.map([FieldTree.Field(key, value)]))
+        }
+        let retention = map("retention", map(words[0], FieldTree(.string(words[1]))))
+        let store = map("store", map("file", map("path", FieldTree(.string("/store")))))
+        let backup = FieldTree(.map(retention.fields + store.fields))
+        let fields = [
+            FieldTree.Field("apiVersion", FieldTree(.string(EtcdCluster.apiVersion))),
+            FieldTree.Field("kind", FieldTree(.string(EtcdCluster.kind))),
+            FieldTree.Field("metadata", map("name", FieldTree(.string("orders")))),
+            FieldTree.Field("spec", map("backup", backup)),
+        ]
+        let cluster = try #require(EtcdCluster.decode(FieldTree(.map(fields))).resource)
+        let expected: Policy.Policy = field == "window: 30d" ? .window : .exponential
+        #expect(cluster.spec.backup.retention.policy == expected)
+    }
+
+    @Test func `continuous backup keeps the last day restorable, even beyond keepLast`() {
+        let few = policy(.keepLast, keepLast: 3)
+        #expect(ages(few, every: 5, for: 5, isContinuous: true) == [25, 20, 15, 10, 5, 0])
+        #expect(ages(few, every: 5, for: 5) == [10, 5, 0])
+    }
+
+    @Test func `no earlier backup expires for a day after a restore`() {
+        let restored = noon.advanced(by: .seconds(900 * 86_400))
+        let all = Self.burst + [backup("full-30", at: restored, incarnation: 2)]
+        let few = policy(.keepLast, keepLast: 3)
+        func count(afterHours hours: Int) -> Int {
+            let now = restored.advanced(by: .seconds(3600 * hours))
+            return countKept(of: all) { left in
+                Retention.verdicts(on: left, few, at: now, restoreTime: restored)
+            }
+        }
+        #expect(count(afterHours: 23) == 13)
+        #expect(count(afterHours: 25) == 4)
     }
 
     @Test func `a wrong policy or a wrong clock takes no more than a quarter`() {
