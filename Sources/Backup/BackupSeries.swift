@@ -38,16 +38,20 @@ package struct BackupSeries {
         package var damaged: [Backup] = []
         /// What is wrong with others, by their names.
         package var problems: [String: String] = [:]
+        /// Backups that may be intact but cannot be read now. `problems` names them too.
+        package var unreadable: [UnreadableBackup] = []
         /// Objects without a manifest: uploads that were cut off, or still go on.
         package var unfinished: [StoredObject] = []
         /// Those that were there before and are not now, though nobody has let them go.
         package var lost: [Backup] = []
         /// Parts of the delta logs of all lives.
         package var deltas: [DeltaObject] = []
-        /// Those whose content was found damaged. They are as good as gone.
+        /// Segments that were found damaged or are archived. A restore cannot use them.
         package var damagedDeltas: [DeltaObject] = []
-        /// The highest one of each lineage.
+        /// The highest epoch of each lineage, or that of its newest backup if all markers expired.
         package var epochs: [String: Int] = [:]
+        /// The lineages that have any object in the store.
+        package var lineages: Set<String> = []
         /// When something was stored last, by the store's clock.
         package var newest: Timestamp?
         /// When that was found, by this machine's clock.
@@ -126,20 +130,28 @@ package struct BackupSeries {
         contents.newest = objects.map(\.stored).max()
         contents.found = Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1000))
         var marked: Set<String> = []
+        let archived = Set(objects.filter(\.isArchived).map(\.name))
+        var outages = 0
         for object in objects {
             let parts = object.name.split(separator: "/")
             guard parts.count == 4, let last = parts.last else { continue }
+            let lineage = String(parts[2])
+            contents.lineages.insert(lineage)
             if last.hasSuffix(".deleted") {
                 contents.deleted[String(last.dropLast(8))] = object.stored
             } else if last.hasSuffix(".damaged") {
                 marked.insert(String(last.dropLast(8)))
             } else if last.hasPrefix("epoch-"), let epoch = Int32(last.dropFirst(6)).map(Int.init) {
-                let lineage = String(parts[2])
                 contents.epochs[lineage] = max(epoch, contents.epochs[lineage] ?? 0)
             } else if let part = DeltaObject(name: object.name, size: object.size) {
                 contents.deltas.append(part)
+                if object.isArchived { marked.insert(part.fileName) }
             } else if last.hasSuffix(".json") {
                 let name = String(last.dropLast(5))
+                if objectNames(of: name, lineage).contains(where: { archived.contains($0) }) {
+                    contents.add(UnreadableBackup(name: name, lineage: lineage, failure: nil))
+                    continue
+                }
                 do throws(StoreError) {
                     let backup =
                         if let known = remembered[object.name] { known } else {
@@ -151,9 +163,14 @@ package struct BackupSeries {
                         contents.backups.append(backup)
                     }
                 } catch {
-                    // It says nothing about the others, unless the store is away.
-                    guard error.kind == .damaged else { throw error }
-                    contents.problems[name] = error.description
+                    if error.kind == .unavailable { outages += 1 }
+                    // These errors concern the whole store, not one object.
+                    if error.kind == .misconfigured || outages > 1 { throw error }
+                    if error.kind == .damaged {
+                        contents.problems[name] = error.description
+                    } else {
+                        contents.add(UnreadableBackup(name: name, lineage: lineage, failure: error))
+                    }
                 }
             }
         }
@@ -178,11 +195,20 @@ package struct BackupSeries {
             return !manifests.contains("\(object.name[..<end.lowerBound]).json")
         }
         contents.backups.sort { ($0.time, $0.name) < ($1.time, $1.name) }
+        // A safety backup carries the epoch of the lineage that uploaded it, not of its own.
+        for backup in contents.backups.reversed() where backup.cause != .safety {
+            contents.epochs[backup.lineage] = contents.epochs[backup.lineage] ?? backup.epoch
+        }
         if hasKey { contents.distrustUnsealed() }
         return contents
     }
 
     private var folder: String { "\(cluster.namespace)/\(cluster.name)" }
+
+    /// The names that a backup's manifest and data can have, the manifest first.
+    private func objectNames(of backup: String, _ lineage: String) -> [String] {
+        ["json", "db.zst", "db.zst.sealed"].map { "\(folder)/\(lineage)/\(backup).\($0)" }
+    }
 
     private func flaw(of backup: Backup, size: Int64?) -> String? {
         guard let size else { return "its data is missing from the backup store" }
@@ -194,7 +220,7 @@ package struct BackupSeries {
 
     private static let tooNew = "its manifest requires a newer etcd-operator"
 
-    private func manifest(_ name: String) throws(StoreError) -> Backup {
+    func manifest(_ name: String) throws(StoreError) -> Backup {
         let bytes = try store.read(name, atMost: BackupSeries.manifestLimit)
         guard let backup = try? JSONDecoder().decode(Backup.self, from: Data(bytes)),
             backup.isAt(name)
@@ -203,13 +229,6 @@ package struct BackupSeries {
             throw StoreError(.damaged, BackupSeries.tooNew)
         }
         return backup
-    }
-
-    /// The machine and the folder of whoever has written a backup, as its `Fence` gave them.
-    package func writer(of backup: Backup) throws(StoreError) -> String {
-        let name = epochName(backup.epoch, of: backup.lineage)
-        let bytes = try store.read(name, atMost: 1 << 16)
-        return String(decoding: bytes, as: UTF8.self)
     }
 
     /// Stores what was encoded, reads it back whole, and says only then that it is there.
@@ -349,19 +368,39 @@ package struct BackupSeries {
     /// manifest goes first: without one nobody takes the rest for a backup.
     ///
     /// - Returns: The names of the backups that are gone.
+    /// - Throws: The first error, after trying the other objects too.
     package func purge(_ contents: Contents, at now: Timestamp) throws(StoreError) -> [String] {
         let limit = now.advanced(by: .zero - BackupSeries.grace)
         var gone: [String] = []
+        var failures: [StoreError] = []
+        // Stops at the first error, so that a manifest never outlives its data.
+        func remove(inOrder names: [String]) -> Bool {
+            let isHopeless = failures.count >= BackupSeries.maxPurgeFailures
+            if isHopeless || failures.last?.kind == .unavailable { return false }
+            do throws(StoreError) {
+                for name in names { try store.remove(name) }
+                return true
+            } catch {
+                failures.append(error)
+                return false
+            }
+        }
         for backup in contents.backups + contents.damaged {
             guard let since = contents.deleted[backup.name], since < limit else { continue }
-            try store.remove(backup.manifestName)
-            try store.remove(backup.objectName)
-            if contents.damaged.contains(backup) { try store.remove(backup.damageName) }
-            try store.remove(backup.tombstoneName)
-            gone.append(backup.name)
+            var names = [backup.manifestName, backup.objectName]
+            if contents.damaged.contains(backup) { names.append(backup.damageName) }
+            names.append(backup.tombstoneName)
+            if remove(inOrder: names) { gone.append(backup.name) }
+        }
+        for backup in contents.unreadable {
+            guard let since = contents.deleted[backup.name], since < limit else { continue }
+            let stem = "\(folder)/\(backup.lineage)/\(backup.name)"
+            let markers = ["\(stem).damaged", "\(stem).deleted"]
+            let names = objectNames(of: backup.name, backup.lineage) + markers
+            if remove(inOrder: names) { gone.append(backup.name) }
         }
         for object in contents.unfinished where object.stored < limit {
-            try store.remove(object.name)
+            _ = remove(inOrder: [object.name])
         }
         // Parts of the log that no backup is before lead nowhere.
         let left = contents.backups.filter { !gone.contains($0.name) }
@@ -372,12 +411,20 @@ package struct BackupSeries {
         if contents.problems.isEmpty {
             let damaged = contents.damagedDeltas.filter(isSpent)
             let parts = (contents.deltas.filter(isSpent) + damaged).map(name(of:))
-            try store.remove(parts + damaged.map(damageName(of:)))
+            do throws(StoreError) {
+                try store.remove(parts + damaged.map(damageName(of:)))
+            } catch {
+                failures.append(error)
+            }
         }
         // Whoever may not look for them has to have the bucket's own rules see to them.
         try? store.abandonUploads(folder, before: limit)
+        if let failure = failures.first { throw failure }
         return gone
     }
+
+    /// Without the permission to delete, every further attempt would only delay the backup.
+    private static let maxPurgeFailures = 20
 
     /// Removes at once what is left of a backup that cannot be used.
     package func discard(_ name: String, of contents: Contents) throws(StoreError) {

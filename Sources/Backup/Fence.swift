@@ -4,7 +4,8 @@ import ClusterAPI
 ///
 /// Each writer takes the next epoch by making an object that nobody has made before, and stops when
 /// it sees a higher one: then another machine has taken over, perhaps from a copy of this one's
-/// files.
+/// files. A bucket's lifecycle rule may expire or archive that marker before the backups written
+/// under it, so the writer replaces it as long as the store holds other objects of the lineage.
 package struct Fence: Hashable, Sendable, Codable {
     package private(set) var lineage: String
     package private(set) var epoch: Int
@@ -27,15 +28,17 @@ package struct Fence: Hashable, Sendable, Codable {
         seizes: Bool = false
     ) throws(StoreError) -> Fence {
         if !seizes { try known?.check(in: contents, series, place: place) }
-        let highest = contents.epochs[lineage] ?? 0
+        var highest = contents.epochs[lineage] ?? 0
         if let known, known.lineage == lineage, known.place == place {
-            // Two may have got this epoch, from a store that cannot refuse it or that was emptied
-            // since: the name of the last one is there.
-            if known.epoch == highest, try series.holder(of: highest, lineage) == place {
-                return known
-            }
-            guard seizes else {
-                guard try series.holder(of: highest, lineage) != place else {
+            highest = known.highestEpoch(in: contents)
+            // A store that cannot refuse a duplicate, or was emptied, may have given this epoch
+            // to two writers. The marker names the last one.
+            var own = EpochMarker.missing
+            if known.epoch == highest { own = try series.renewMarker(of: known) }
+            if own == .writer(place) { return known }
+            // An unreadable marker cannot be rewritten, so the next epoch replaces it.
+            guard seizes || own == .unreadable else {
+                guard try series.marker(of: highest, lineage) != .writer(place) else {
                     throw StoreError(
                         .denied,
                         "a takeover by this operator was interrupted, or a copy of this machine "
@@ -60,7 +63,7 @@ package struct Fence: Hashable, Sendable, Codable {
         var epoch = highest + 1
         var creation = try take(epoch)
         while creation == .refused {
-            guard try series.holder(of: epoch, lineage) != nil else {
+            guard try series.marker(of: epoch, lineage) != .missing else {
                 let name = series.epochName(epoch, of: lineage)
                 throw StoreError(.other, "cannot create or read \(series.store.place)/\(name)")
             }
@@ -80,33 +83,79 @@ package struct Fence: Hashable, Sendable, Codable {
         _ series: BackupSeries,
         place: String
     ) throws(StoreError) {
-        guard place == self.place, contents.epochs[lineage] ?? 0 < epoch else { return }
+        guard place == self.place, highestEpoch(in: contents) < epoch else { return }
         throw series.emptied()
+    }
+
+    /// The highest epoch of this writer's lineage; 0 if the store holds nothing of the lineage.
+    fileprivate func highestEpoch(in contents: BackupSeries.Contents) -> Int {
+        // Delta segments record no epoch, but prove that the store was not emptied.
+        contents.epochs[lineage] ?? (contents.lineages.contains(lineage) ? epoch : 0)
     }
 }
 
+/// The result of reading an `epoch-<number>` object.
+private enum EpochMarker: Equatable {
+    case missing
+    /// It is archived, or its encryption key is refused.
+    case unreadable
+    case writer(String)
+}
+
 extension BackupSeries {
-    /// Asks the store whether a writer may go on: hours may have passed since it began.
+    /// Asks the store whether a writer may continue, and rewrites its marker if that has expired.
     ///
     /// - Returns: False: another operator has taken over.
     /// - Throws: `.misconfigured` where the store does not have what was written there.
     package func admits(_ writer: Fence) throws(StoreError) -> Bool {
-        guard let holder = try holder(of: writer.epoch, writer.lineage) else {
-            // Emptied, and begun anew by somebody since.
-            if try holder(of: 1, writer.lineage) != nil { return false }
-            throw emptied()
+        var own = try marker(of: writer.epoch, writer.lineage)
+        if own == .missing {
+            let highest = writer.highestEpoch(in: try contents())
+            if highest == 0 { throw emptied() }
+            if highest != writer.epoch { return false }
+            own = try renewMarker(of: writer)
         }
-        if holder != writer.place { return false }
-        return try self.holder(of: writer.epoch + 1, writer.lineage) == nil
+        if case .writer(let place) = own, place != writer.place { return false }
+        return try marker(of: writer.epoch + 1, writer.lineage) == .missing
     }
 
-    /// The place of whoever has an epoch; nil where nobody has it.
-    fileprivate func holder(of epoch: Int, _ lineage: String) throws(StoreError) -> String? {
+    /// The machine and directory that wrote a backup, as its `Fence` recorded them.
+    package func writer(of backup: Backup) throws(StoreError) -> String {
+        if case .writer(let place) = try marker(of: backup.epoch, backup.lineage) { return place }
+        let name = epochName(backup.epoch, of: backup.lineage)
+        throw StoreError(
+            .other,
+            "cannot tell which operator wrote backup \(backup.name): \(store.place)/\(name) is "
+                + "missing or unreadable",
+            remedy: "to use the backup anyway, run `etcd-operator restore \(cluster.argument)`"
+        )
+    }
+
+    /// Reads the writer's marker, after recreating it if it is missing. The caller must have
+    /// checked that the writer's epoch is the highest.
+    fileprivate func renewMarker(of writer: Fence) throws(StoreError) -> EpochMarker {
+        let found = try marker(of: writer.epoch, writer.lineage)
+        guard found == .missing else { return found }
+        _ = try store.create(epochName(writer.epoch, of: writer.lineage), Array(writer.place.utf8))
+        let renewed = try marker(of: writer.epoch, writer.lineage)
+        return renewed == .missing ? .unreadable : renewed
+    }
+
+    fileprivate func marker(of epoch: Int, _ lineage: String) throws(StoreError) -> EpochMarker {
+        let found = try readMarker(of: epoch, lineage)
+        guard found == .unreadable else { return found }
+        // Some stores deny access to missing keys. Epoch 0 never exists, which exposes them
+        // without listing the whole delta log before every upload.
+        return try readMarker(of: 0, lineage) == .missing ? .unreadable : .missing
+    }
+
+    private func readMarker(of epoch: Int, _ lineage: String) throws(StoreError) -> EpochMarker {
         do throws(StoreError) {
             let bytes = try store.read(epochName(epoch, of: lineage), atMost: 1 << 16)
-            return String(decoding: bytes, as: UTF8.self)
+            return .writer(String(decoding: bytes, as: UTF8.self))
         } catch {
-            if error.kind == .notFound { return nil }
+            if error.kind == .notFound { return .missing }
+            if error.kind == .denied { return .unreadable }
             throw error
         }
     }

@@ -1,0 +1,62 @@
+/// A backup that the store lists but does not return. Unlike a damaged one, it may be intact.
+package struct UnreadableBackup: Hashable, Sendable {
+    package let name: String
+    package let lineage: String
+    /// Nil if the store lists the backup as archived.
+    let failure: StoreError?
+
+    package var isArchived: Bool { failure == nil }
+
+    package var problem: String {
+        failure.map { "it cannot be read: \($0)" } ?? "it is in an archive storage class"
+    }
+}
+
+extension Backup {
+    /// Whether the backup called `name` may be newer than this one. Names are all that an
+    /// unreadable backup offers, and they give the start time only to the second.
+    package func mayPrecede(_ name: String) -> Bool {
+        let length = "full-20261122-101500".count
+        return self.name.prefix(length) <= name.prefix(length)
+    }
+}
+
+extension BackupSeries.Contents {
+    /// Records a backup as unreadable, so that it no longer counts as restorable.
+    package mutating func add(_ backup: UnreadableBackup) {
+        backups.removeAll { $0.name == backup.name }
+        unreadable.append(backup)
+        problems[backup.name] = backup.problem
+    }
+
+    /// The unreadable backup that `backup(_:of:)` would have returned for `name`, which may be
+    /// `latest`. Nil if no unreadable backup affects the choice.
+    package func unreadableBackup(_ name: String, of uid: String? = nil) -> UnreadableBackup? {
+        guard name == "latest" else { return unreadable.first { $0.name == name } }
+        let chosen = backup(name, of: uid)
+        let candidates = unreadable.filter { other in
+            if deleted[other.name] != nil { return false }
+            guard let chosen else { return true }
+            guard let uid else { return chosen.mayPrecede(other.name) }
+            // The cluster's own backups take precedence over those of others with its name.
+            let isOwn = other.lineage.hasPrefix("\(uid)-")
+            return isOwn == (chosen.uid == uid) ? chosen.mayPrecede(other.name) : isOwn
+        }
+        return candidates.max { $0.name < $1.name }
+    }
+}
+
+extension BackupSeries {
+    /// Reads a backup's manifest and the start of its data, which a listing does not prove
+    /// possible. Returns nil if both can be read.
+    package func probe(_ backup: Backup) throws(StoreError) -> UnreadableBackup? {
+        do throws(StoreError) {
+            _ = try manifest(backup.manifestName)
+            try store.read(backup.objectName) { _ in false }
+            return nil
+        } catch {
+            if error.kind == .unavailable || error.kind == .misconfigured { throw error }
+            return UnreadableBackup(name: backup.name, lineage: backup.lineage, failure: error)
+        }
+    }
+}

@@ -1,0 +1,213 @@
+import Backup
+import ClusterAPI
+import EtcdProto
+import Storage
+import TestKit
+import Testing
+
+/// Backups in a bucket with lifecycle rules and restricted permissions.
+@Suite struct BucketRulesTests {
+    /// A store whose rules apply to the objects with the given last path components.
+    private final class Bucket: ObjectStore {
+        let base: FolderStore
+        var archived: Set<String> = []
+        var unreadable: Set<String> = []
+        var undeletable: Set<String> = []
+        var deniesMissingKeys = false
+
+        init() throws { base = try FolderStore("/store", on: MemoryDisk()) }
+
+        var place: String { base.place }
+
+        private func matches(_ name: String, _ rule: Set<String>) -> Bool {
+            rule.contains { name.hasSuffix("/\($0)") }
+        }
+
+        func list(_ folder: String) throws(StoreError) -> [StoredObject] {
+            var objects = try base.list(folder)
+            for index in objects.indices {
+                let isArchived = matches(objects[index].name, archived)
+                objects[index].isArchived = isArchived
+            }
+            return objects
+        }
+
+        func store(
+            _ file: any DiskFile,
+            as name: String,
+            progress: (Int64) -> Void
+        ) throws(StoreError) {
+            try base.store(file, as: name, progress: progress)
+        }
+
+        func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+            try base.create(name, bytes)
+        }
+
+        func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError) {
+            let denied = StoreError(.denied, "\(name): AccessDenied")
+            if matches(name, archived.union(unreadable)) { throw denied }
+            do throws(StoreError) {
+                try base.read(name, receive)
+            } catch {
+                throw deniesMissingKeys && error.kind == .notFound ? denied : error
+            }
+        }
+
+        func remove(_ name: String) throws(StoreError) {
+            if matches(name, undeletable) { throw StoreError(.denied, "\(name): AccessDenied") }
+            try base.remove(name)
+        }
+
+        func abandonUploads(_ folder: String, before limit: Timestamp) throws(StoreError) {}
+    }
+
+    private let bucket: Bucket
+    private let series: BackupSeries
+
+    init() throws {
+        let bucket = try Bucket()
+        self.bucket = bucket
+        series = BackupSeries(of: orders, in: bucket)
+    }
+
+    /// Stores `full-<number>`; higher numbers are newer.
+    @discardableResult
+    private func add(_ number: Int, epoch: Int = 1) throws -> Backup {
+        let name = "full-\(number)"
+        let local = MemoryDisk()
+        let context = BackupSeries.sealContext(of: orders, uid: "u1", incarnation: 1, name: name)
+        let object = try local.file("/object", [])
+        let snapshot = try local.file("/snapshot", [1, 2, 3])
+        let sums = try ObjectFile.encode(snapshot, to: object, .none, context: context)
+        var manifest = backup(name, at: noon.advanced(by: .seconds(number)), sums)
+        manifest.epoch = epoch
+        try series.add(manifest, object, .none) { _ in }
+        return manifest
+    }
+
+    @discardableResult
+    private func addSegment() throws -> DeltaObject {
+        var delta = Delta()
+        (delta.first, delta.last) = (8, 9)
+        return try series.add(delta)
+    }
+
+    private func pass(_ known: Fence?, at place: String = "here") throws -> Fence {
+        let contents = try series.contents()
+        return try Fence.pass(known, lineage: "u1-1", place: place, contents, series)
+    }
+
+    private func expire(_ names: String...) throws {
+        for name in names { try bucket.remove("default/orders/u1-1/\(name)") }
+    }
+
+    @Test(arguments: [false, true])
+    func `a writer recreates its expired epoch marker`(deniesMissingKeys: Bool) throws {
+        bucket.deniesMissingKeys = deniesMissingKeys
+        let fence = try pass(nil)
+        let stored = try add(1)
+        try expire("epoch-1")
+        #expect(try pass(fence) == fence)
+        #expect(try series.writer(of: stored) == "here")
+        try expire("epoch-1")
+        #expect(try series.admits(fence))
+        #expect(try series.writer(of: stored) == "here")
+    }
+
+    @Test func `delta segments alone prove that the store was not emptied`() throws {
+        let fence = try pass(nil)
+        let segment = try addSegment()
+        try expire("epoch-1")
+        #expect(try pass(fence) == fence)
+        try expire("epoch-1", segment.fileName)
+        let error = #expect(throws: StoreError.self) { try pass(fence) }
+        #expect(error?.kind == .misconfigured)
+        #expect(throws: StoreError.self) { try series.admits(fence) }
+    }
+
+    @Test func `a second writer is detected after all epoch markers have expired`() throws {
+        let first = try pass(nil)
+        try add(1)
+        let second = try pass(nil, at: "there")
+        try add(2, epoch: second.epoch)
+        try expire("epoch-1", "epoch-2")
+        #expect(try !series.admits(first))
+        let error = #expect(throws: StoreError.self) { try pass(first) }
+        #expect(error?.kind == .denied)
+        #expect(try series.admits(second))
+    }
+
+    @Test func `an archived epoch marker is replaced by the next epoch`() throws {
+        let fence = try pass(nil)
+        bucket.archived = ["epoch-1"]
+        #expect(try series.admits(fence))
+        let next = try pass(fence)
+        #expect(next.epoch == 2)
+        #expect(try series.admits(next))
+    }
+
+    @Test func `an unreadable marker of a higher epoch stops the writer`() throws {
+        let first = try pass(nil)
+        _ = try pass(nil, at: "there")
+        bucket.unreadable = ["epoch-2"]
+        #expect(try !series.admits(first))
+        #expect(throws: StoreError.self) { try pass(first) }
+    }
+
+    @Test func `a store that denies missing keys admits only the last writer`() throws {
+        bucket.deniesMissingKeys = true
+        let first = try pass(nil)
+        #expect(try series.admits(first))
+        let second = try pass(nil, at: "there")
+        #expect(try !series.admits(first))
+        #expect(try series.admits(second))
+    }
+
+    @Test func `an unreadable manifest is named and hides no other backup`() throws {
+        for number in 1...3 { try add(number) }
+        bucket.unreadable = ["full-1.json"]
+        let contents = try series.contents()
+        #expect(contents.backups.map(\.name) == ["full-2", "full-3"])
+        #expect(contents.problems["full-1"]?.contains("AccessDenied") == true)
+        #expect(contents.unfinished.isEmpty)
+        #expect(contents.unreadableBackup("full-1")?.name == "full-1")
+        #expect(contents.unreadableBackup("latest", of: "u1") == nil)
+    }
+
+    @Test func `an unreadable newest backup blocks latest until it is deleted`() throws {
+        try add(1)
+        let newest = try add(2)
+        bucket.unreadable = ["full-2.json"]
+        let contents = try series.contents()
+        #expect(contents.unreadableBackup("latest", of: "u1")?.name == "full-2")
+        #expect(contents.unreadableBackup("latest")?.name == "full-2")
+        #expect(contents.unreadableBackup("full-1") == nil)
+        try series.delete(newest)
+        let after = try series.contents()
+        #expect(after.unreadableBackup("latest") == nil)
+        let later = try #require(after.deleted["full-2"]).advanced(by: .seconds(90_000))
+        #expect(try series.purge(after, at: later) == ["full-2"])
+        #expect(try series.contents().problems.isEmpty)
+    }
+
+    @Test func `archived backups and segments do not count as restorable`() throws {
+        let known = [try add(1), try add(2)]
+        let segment = try addSegment()
+        bucket.archived = ["full-1.db.zst", segment.fileName]
+        let contents = try series.contents(known: known)
+        #expect(contents.kept.map(\.name) == ["full-2"])
+        #expect(contents.unreadable.map(\.isArchived) == [true])
+        #expect(contents.lost.isEmpty && contents.deltas.isEmpty)
+    }
+
+    @Test func `a backup that cannot be deleted does not keep the others`() throws {
+        for number in 1...2 { try series.delete(try add(number)) }
+        bucket.undeletable = ["full-1.json"]
+        let contents = try series.contents()
+        let later = try #require(contents.newest).advanced(by: .seconds(90_000))
+        let error = #expect(throws: StoreError.self) { try series.purge(contents, at: later) }
+        #expect(error?.kind == .denied)
+        #expect(try series.contents().backups.map(\.name) == ["full-1"])
+    }
+}
