@@ -74,6 +74,23 @@ import Testing
             try cluster.save(record)
         }
 
+        func keepLast(_ count: Int) throws {
+            var record = try #require(try cluster.record())
+            record.accepted.spec.backup.retention.policy = .keepLast
+            record.accepted.spec.backup.retention.keepLast = count
+            try cluster.save(record)
+        }
+
+        var warnings: [String] { cluster.backups.warnings }
+
+        func contents() throws -> BackupSeries.Contents {
+            try BackupSeries(of: Sample.name, in: try FolderStore(store)).contents()
+        }
+
+        func manifestPath(of backup: Backup) -> String {
+            "\(store)/\(backup.namespace)/\(backup.cluster)/\(backup.lineage)/\(backup.name).json"
+        }
+
         /// What it has written down of the store.
         func complaint() throws -> String {
             let path = cluster.backups.path + "/state.json"
@@ -300,5 +317,36 @@ import Testing
         let backup = try await desk.job().run(Self.scheduled)
         #expect(packed == [backup.name])
         #expect(try desk.stored() == packed)
+    }
+
+    @Test func `a failure to prune is a warning until pruning succeeds`() async throws {
+        try await withMembers(1) { desk in
+            // A symbolic link to itself makes listing the store fail.
+            let loop = "\(desk.store)/\(Sample.name.namespace)/\(Sample.name.name)/loop"
+            let job = try desk.job { step in
+                if step == "pruning old backups" { try? FileDisk().link(loop, to: loop) }
+            }
+            let backup = try await job.run(BackupJob.Order())
+            #expect(desk.warnings.count == 1)
+            #expect(desk.warnings.first?.contains("cannot prune") == true)
+            #expect(try desk.complaint().contains(backup.name))
+            try FileDisk().remove(loop)
+            _ = try await desk.job().run(BackupJob.Order())
+            #expect(desk.warnings.isEmpty)
+        }
+    }
+
+    @Test func `an unreadable backup does not count towards retention`() async throws {
+        try await withMembers(1) { desk in
+            try desk.keepLast(3)
+            let job = try desk.job()
+            for _ in 1...3 { _ = try await job.run(BackupJob.Order()) }
+            let newest = try #require(try desk.contents().backups.last)
+            // The job has this manifest cached, so listing the store does not reveal the change.
+            try FileDisk().replace(desk.manifestPath(of: newest), with: [])
+            _ = try await job.run(BackupJob.Order())
+            #expect(try desk.contents().kept.count == 3)
+            #expect(desk.warnings.first?.contains(newest.name) == true)
+        }
     }
 }

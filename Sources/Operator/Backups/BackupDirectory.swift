@@ -42,6 +42,16 @@ package struct BackupDirectory: Sendable {
     /// The newest, for people.
     var last: String? { memory().backups.last.map { "\($0.name), at revision \($0.revision)" } }
 
+    /// Why old backups or delta segments could not be removed after the last backup.
+    var pruneWarning: String? { memory().pruneWarning }
+
+    /// Problems in the backup store that did not stop the last backup.
+    package var warnings: [String] {
+        let memory = memory()
+        let problems = memory.problems.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }
+        return problems + memory.warnings
+    }
+
     func save(_ memory: BackupMemory) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try disk.createDirectory(path)
@@ -118,6 +128,10 @@ struct BackupMemory: Hashable, Codable {
     var answered: UInt32?
     /// Of what that log has before this revision some is lost, and nothing leads from there to now.
     var firstLost: Int64?
+    /// The error of the last attempt to prune.
+    var pruneFailure: String?
+    /// Describes the archived backups. Archiving is deliberate, so they are not `problems`.
+    var archiveWarning: String?
 
     private static let most = 4000
     /// The name that a problem of the log has.
@@ -130,6 +144,12 @@ struct BackupMemory: Hashable, Codable {
         // No state file may be larger than so many make it.
         lost = contents.lost.suffix(BackupMemory.most - backups.count).map(\.brief)
         problems = contents.problems
+        let archived = contents.unreadable.filter(\.isArchived).map(\.name)
+        for name in archived { problems[name] = nil }
+        archiveWarning = archived.max().map { newest in
+            let others = archived.count > 1 ? " and \(archived.count - 1) older" : ""
+            return "archived backups cannot be restored or pruned: \(newest)\(others)"
+        }
         if let last { look(at: last, in: contents) }
         let known = contents.backups.compactMap { backup in
             backup.request.map { ($0, BackupObservation.Summary(backup)) }
@@ -160,6 +180,22 @@ extension BackupMemory {
 
     /// What the store has lost of the log, until there is a backup that was taken since.
     var loss: String? { problems[BackupMemory.log] }
+
+    /// Records a backup that was just stored, in case the store cannot be listed afterwards.
+    mutating func add(_ backup: Backup) {
+        backups.removeAll { $0.name == backup.name }
+        backups.append(backup.brief)
+        guard let request = backup.request else { return }
+        var all = requested ?? [:]
+        all[request] = all[request] ?? BackupObservation.Summary(backup)
+        requested = all
+    }
+
+    var pruneWarning: String? {
+        pruneFailure.map { "cannot prune old backups, so the backup store keeps growing: \($0)" }
+    }
+
+    var warnings: [String] { [pruneWarning, archiveWarning].compactMap(\.self) }
 
     /// What the store should have.
     var known: [Backup] { backups + (lost ?? []) }
@@ -312,6 +348,7 @@ extension ClusterDirectory {
             let remedy = name.hasPrefix("full-") ? "; to accept the loss, run `\(command)`" : ""
             return "\(name): \(problem)\(remedy)"
         }
+        seen.warnings = memory.warnings
         seen.unknownZone = zone == nil ? spec.timeZone : nil
         seen.hasUnsaved = backups.hasUnsaved
         seen.underWay = backups.underWay()

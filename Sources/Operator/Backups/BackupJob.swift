@@ -147,10 +147,11 @@ package struct BackupJob: Sendable {
         if order.seizes { memory.forgetLost() }
         try directory.save(memory)
 
-        try storing { () throws(StoreError) in
-            try series.keepRestored(by: record, in: &contents)
-            // What is to go anyway may be what the store has no room for.
-            _ = try series.purge(contents, at: contents.now)
+        do throws(StoreError) {
+            // The store may need this space for the new backup.
+            try series.purgeDeleted(of: record, &contents)
+        } catch {
+            memory.pruneFailure = error.description
         }
         let unsaved = try await storeSafety(record, fence, ring, series)
 
@@ -177,14 +178,28 @@ package struct BackupJob: Sendable {
         }
         memory.answered = need ?? memory.answered
         try clean()
-        tell("pruning old backups")
-        let end = LogDirectory(of: directory).stored(of: record, memory)
-        let rest = try storing { [known = memory.known] () throws(StoreError) in
-            try series.prune(record, known: known, tell: tell)
-        }
-        memory.take(rest, end)
+        memory.add(backup)
+        prune(series, record, &memory)
         memory.problems.merge(unsaved) { _, new in new }
         return backup
+    }
+
+    /// Applies retention. The backup is already stored, so a failure is only a warning.
+    private func prune(
+        _ series: BackupSeries,
+        _ record: ClusterRecord,
+        _ memory: inout BackupMemory
+    ) {
+        tell("pruning old backups")
+        let end = LogDirectory(of: directory).stored(of: record, memory)
+        do throws(StoreError) {
+            var contents = try series.contents(known: memory.known, of: record.uid)
+            defer { memory.take(contents, end) }
+            try series.prune(record, &contents)
+            memory.pruneFailure = nil
+        } catch {
+            memory.pruneFailure = error.description
+        }
     }
 
     /// Takes what restores have saved into the store. What cannot be read stays, and keeps nothing

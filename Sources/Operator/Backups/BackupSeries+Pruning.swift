@@ -3,41 +3,43 @@ import ClusterAPI
 import Planning
 
 extension BackupSeries {
-    /// Lets go what the policy needs no more, and removes what was let go a day ago.
-    ///
-    /// - Parameters:
-    ///   - known: What the store should have.
-    ///   - tell: Told what cannot be removed of clusters before this one.
-    /// - Returns: What the store has then.
-    func prune(
-        _ record: ClusterRecord,
-        known: [Backup],
-        tell: (String) -> Void
-    ) throws(StoreError) -> Contents {
-        var contents = try contents(known: known, of: record.uid)
+    /// How many of the newest backups that stay are test-read before any other expires.
+    private static let maxProbes = 100
+
+    /// Marks the backups that retention no longer needs as deleted, and removes those that were
+    /// marked a day ago. `contents` reflects the progress even if this throws.
+    func prune(_ record: ClusterRecord, _ contents: inout Contents) throws(StoreError) {
         let now = contents.now
-        let verdicts = Retention.verdicts(
-            on: contents.kept,
-            record.accepted.spec.backup.retention,
-            at: now,
-            upTo: contents.limit,
-            restored: record.backupToGoBackTo(at: now)
-        )
+        var verdicts = contents.verdicts(for: record, at: now)
+        var probed: Set<String> = []
+        // A backup that cannot be read must not count towards retention and displace one that can.
+        while verdicts.contains(where: { !$0.isKept }) {
+            let kept = verdicts.filter(\.isKept).map(\.backup).suffix(BackupSeries.maxProbes)
+            let untested = kept.filter { !probed.contains($0.name) }
+            if untested.isEmpty { break }
+            for backup in untested {
+                probed.insert(backup.name)
+                if let unreadable = try probe(backup) { contents.add(unreadable) }
+            }
+            verdicts = contents.verdicts(for: record, at: now)
+        }
         for verdict in verdicts where !verdict.isKept {
             try delete(verdict.backup)
             contents.deleted[verdict.backup.name] = now
         }
-        let gone = try purge(contents, at: now)
-        contents.backups.removeAll { gone.contains($0.name) }
+        try purgeDeleted(of: record, &contents)
         for uid in record.predecessors ?? [] {
-            do throws(StoreError) {
-                try purgeDeleted(of: uid, for: record, at: now)
-            } catch {
-                // It takes room and does no harm; the next backup tries it again.
-                tell("cannot purge the deleted backups of earlier cluster \(uid): \(error)")
-            }
+            try purgeDeleted(of: uid, for: record, at: now)
         }
-        return contents
+    }
+
+    /// Removes the cluster's backups that were marked as deleted a day ago.
+    func purgeDeleted(of record: ClusterRecord, _ contents: inout Contents) throws(StoreError) {
+        try keepRestored(by: record, in: &contents)
+        let gone = try purge(contents, at: contents.now)
+        contents.backups.removeAll { gone.contains($0.name) }
+        contents.unreadable.removeAll { gone.contains($0.name) }
+        for name in gone { contents.problems[name] = nil }
     }
 
     /// Of a cluster that had the name before only that goes which somebody has deleted.
@@ -55,7 +57,7 @@ extension BackupSeries {
     }
 
     /// What the cluster has gone back to may have been about to go.
-    func keepRestored(
+    private func keepRestored(
         by record: ClusterRecord,
         in contents: inout Contents
     ) throws(StoreError) {
@@ -71,4 +73,18 @@ extension BackupSeries {
 extension BackupSeries.Contents {
     /// A clock that is ahead would make all of them old (safety rule 30).
     var now: Timestamp { min(wallNow(), newest ?? wallNow()) }
+
+    fileprivate func verdicts(for record: ClusterRecord, at now: Timestamp) -> [Retention.Verdict] {
+        let spec = record.accepted.spec.backup
+        let restore = record.restores?.last
+        return Retention.verdicts(
+            on: kept,
+            spec.retention,
+            at: now,
+            upTo: limit,
+            restored: record.backupToGoBackTo(at: now),
+            restoreTime: restore?.served ?? restore?.begun,
+            isContinuous: spec.continuous.isEnabled
+        )
+    }
 }
