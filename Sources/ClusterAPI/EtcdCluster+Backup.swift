@@ -151,14 +151,16 @@ extension EtcdCluster {
             "spec.backup.retention.keepLast",
             \.spec.backup.retention.keepLast,
             in: 3...10_000,
-            "Number of backups to keep with policy KeepLast."
+            "Number of newest backups to keep, in addition to those that the policy keeps. Policy "
+                + "Window ignores the default value."
         ),
         .duration(
             "spec.backup.retention.window",
             \.spec.backup.retention.window,
             in: .seconds(3600)...(.seconds(3650 * 86_400)),
             step: .seconds(1),
-            "How long to keep backups with policy Window."
+            "How long to keep backups, in addition to those that the policy keeps. Policies other "
+                + "than Window ignore the default value; 30d without a policy selects Window."
         ),
         .text(
             "spec.backup.encryption.keyFile",

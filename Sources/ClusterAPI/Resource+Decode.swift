@@ -79,6 +79,8 @@ private struct ResourceReader<Kind: Resource> {
         guard checkKind() else { return }
         visit(tree, at: FieldPath())
         for field in schema.fields { read(field) }
+        let given = present
+        resource.inferDefaults { given.contains(FieldPath(parsing: $0)) }
         if !isStored { judge() }
     }
 

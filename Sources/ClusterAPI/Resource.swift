@@ -21,6 +21,9 @@ package protocol Resource: Hashable, Sendable, Codable {
 
     /// Puts another path in the place of each that it names.
     mutating func changePaths(_ change: (String) -> String)
+
+    /// Adjusts the defaults that depend on which other fields the user has set.
+    mutating func inferDefaults(isSet: (_ path: String) -> Bool)
 }
 
 extension Resource {
@@ -29,4 +32,6 @@ extension Resource {
     package static var apiVersion: String { "\(group)/\(version)" }
 
     package mutating func changePaths(_ change: (String) -> String) {}
+
+    package mutating func inferDefaults(isSet: (_ path: String) -> Bool) {}
 }

@@ -54,6 +54,8 @@ package struct BackupObservation: Hashable, Sendable {
     package var failure: String?
     /// What the store has lost or changed.
     package var problems: [String] = []
+    /// Conditions of the store that need attention but do not affect new backups.
+    package var warnings: [String] = []
     /// What a restore replaced is still waiting to be stored.
     package var hasUnsaved = false
     /// Nothing keeps two operators from writing to the store at once.
@@ -262,6 +264,7 @@ extension Observation {
         status.next = backups.next
         status.underWay = backups.underWay ?? backups.drilling
         status.message = backups.failure ?? backups.problems.first ?? backups.zoneProblem
+        status.message = status.message ?? backups.warnings.first
         if spec.backup.continuous.isEnabled, let log = backups.log {
             status.log = BackupStatus.Log(
                 first: log.first,
@@ -322,7 +325,8 @@ extension Observation {
             backups.isUnguarded
             ? "; this backup store cannot prevent concurrent writes by a second operator" : ""
         let zone = backups.zoneProblem.map { "; \($0)" } ?? ""
-        return (.true, "BackupTaken", what + trouble + guarding + zone)
+        let notes = zone + backups.warnings.map { "; \($0)" }.joined()
+        return (.true, "BackupTaken", what + trouble + guarding + notes)
     }
 
     /// More than a minute and a few flushes are not in the store.

@@ -69,6 +69,7 @@ package struct PastSnapshot {
         _ known: ClusterDirectory?
     ) throws(OperatorError) {
         let name = moment.wanted.backup ?? ""
+        try series.checkReadable(moment.wanted, in: contents, of: uid)
         let named = try series.backup(name, in: contents, of: uid)
         let wanted = try moment.restore(from: named.revision)
         target = try LogTarget(wanted, near: named, in: contents, series, spec) {

@@ -99,6 +99,11 @@ struct RestoreSearch {
         let past = contents.present
         let isAsked = wanted.id != formerLife
         let last = isAsked ? past.last { $0.hasSeen(wanted.id) } : past.last
+        // The newest backup holds the latest data and lists the restores that have run. Naming one
+        // of the cluster's own backups stays possible, as the way around an unreadable one.
+        if last != nil || wanted.backup == nil || wanted.cluster != nil {
+            try series.checkReadable("latest", in: contents, of: nil)
+        }
         guard let last else {
             // Rule 1: its manifest tells that the restore was carried out, whatever its data is.
             if isAsked, let damaged = contents.damaged.last(where: { $0.hasSeen(wanted.id) }) {
@@ -185,6 +190,7 @@ struct RestoreSearch {
         }
         let contents = try storing { () throws(StoreError) in try series.contents() }
         let uid = other == nil ? try cluster.record()?.uid : nil
+        try series.checkReadable(wanted, in: contents, of: uid)
         guard let backup = contents.backup(name, of: uid) else {
             let why = contents.problems[name].map { "cannot be used: \($0)" } ?? "not found"
             throw OperatorError(

@@ -434,6 +434,7 @@ package actor ClusterWorker {
     private func end(_ errand: BackupErrand, _ error: OperatorError?) {
         let end = errands.end(errand, error, at: clocks.monotonicNow())
         if let event = end.event { reporter.tell(event.kind, event.reason, event.message) }
+        if let warning = end.warning { reporter.tell(.warning, warning.reason, warning.message) }
         if end.isNews { bell.ring() }
     }
 

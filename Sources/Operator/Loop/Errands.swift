@@ -7,6 +7,8 @@ struct Errands {
     /// What came of an errand.
     struct End {
         var event: (kind: Event.Kind, reason: String, message: String)?
+        /// Reported as a Warning event after `event`.
+        var warning: (reason: String, message: String)?
         /// Something may follow from it now.
         var isNews = true
     }
@@ -76,7 +78,11 @@ struct Errands {
                 return (End(event: (.warning, "BackupFailed", "\(error)")), .seconds(60))
             }
             guard errand != .look, let last = directory.backups.last else { return (End(), .zero) }
-            return (End(event: (.normal, "BackupTaken", last)), .zero)
+            var end = End(event: (.normal, "BackupTaken", last))
+            if let message = directory.backups.pruneWarning {
+                end.warning = ("PruneFailed", message)
+            }
+            return (end, .zero)
         case .follow:
             guard let error else { return (End(), .zero) }
             // Each beginning looks at all of the store: who ends soon again waits for longer.

@@ -92,6 +92,7 @@ struct BackupChoice: ParsableArguments {
 
     func find(in series: BackupSeries) throws -> Backup {
         let contents = try storing { () throws(StoreError) in try series.contents() }
+        try series.checkReadable(backup, in: contents, of: try scope.uid)
         return try series.backup(backup, in: contents, of: try scope.uid)
     }
 }
@@ -156,6 +157,10 @@ struct BackupCreate: AsyncParsableCommand {
         order.seizes = takeOver
         let backup = try await job.run(order)
         line.end()
+        for warning in directory.cluster(name).backups.warnings {
+            let label = Terminal.standardError.paint("warning:", .yellow)
+            Terminal.standardError.write("\(label) \(warning)\n")
+        }
         Terminal.standardOutput.write(output.format.text(of: [backup], asList: false))
     }
 }

@@ -239,7 +239,13 @@ struct Restore: AsyncParsableCommand {
         let series = try BackupSeries(of: directory.name, spec, with: directory)
         let contents = try storing { () throws(StoreError) in try series.contents() }
         let uid = try directory.record()?.uid
+        try series.checkReadable(goal.wanted, in: contents, of: uid)
         if let backup = contents.backup(goal.wanted.backup ?? "", of: uid) {
+            for (name, problem) in contents.problems.sorted(by: { $0.key < $1.key })
+            where goal.wanted.backup == "latest" && backup.mayPrecede(name) {
+                let label = Terminal.standardError.paint("warning:", .yellow)
+                Terminal.standardError.write("\(label) skipping backup \(name): \(problem)\n")
+            }
             let wanted = try goal.restore(from: backup.revision)
             let target = try LogTarget(
                 wanted,
