@@ -172,6 +172,56 @@ import Testing
         #expect(contents.end(of: "another") == nil)
     }
 
+    @Test func `a missing first, middle or last segment is an open gap`() throws {
+        let segments: [ClosedRange<Int64>] = [11...20, 21...30, 31...40]
+        #expect(try Self.contents(fulls: [10], segments).gaps(in: "u1-1", uploaded: 40).isEmpty)
+        for missing in segments {
+            let contents = try Self.contents(fulls: [10], segments.filter { $0 != missing })
+            let gaps = contents.gaps(in: "u1-1", uploaded: 40)
+            #expect(gaps.map(\.revisions) == [missing])
+            #expect(gaps.first?.lastSaved == 40)
+            #expect(gaps.first?.closedBy == nil)
+        }
+    }
+
+    @Test func `a later full backup closes a gap until it is deleted`() throws {
+        var contents = try Self.contents(fulls: [10, 35], [11...20, 31...40])
+        let closed = "the delta log has a gap at revisions 21 to 30, before backup full-35"
+        #expect(contents.gaps(in: "u1-1").map(\.description) == [closed])
+        contents.deleted["full-35"] = noon
+        let gap = try #require(contents.gaps(in: "u1-1").last)
+        #expect(gap.closedBy == nil)
+    }
+
+    @Test func `a log that starts late, is pruned or lags behind a backup has no gap`() throws {
+        #expect(try Self.contents(fulls: [10, 50], []).gaps(in: "u1-1").isEmpty)
+        #expect(try Self.contents(fulls: [10, 50], [51...60]).gaps(in: "u1-1").isEmpty)
+        #expect(try Self.contents(fulls: [10, 50], [41...60]).gaps(in: "u1-1").isEmpty)
+        let lagging = try Self.contents(fulls: [10, 50], [11...40])
+        #expect(lagging.gaps(in: "u1-1", uploaded: 50).isEmpty)
+    }
+
+    @Test func `a time inside a gap does not select the revision before the gap`() throws {
+        let folder = try TemporaryDirectory("deltas")
+        defer { folder.remove() }
+        let series = BackupSeries(of: orders, in: try FolderStore(folder.path))
+        // One revision per second; the segment with revisions 11 to 20 is missing.
+        for first: Int64 in [1, 21] {
+            var delta = Delta()
+            (delta.first, delta.last) = (first, first + 9)
+            delta.moments = [delta.first - 1, delta.last].map { revision in
+                Self.moment(revision, at: noon.milliseconds + 1000 * revision)
+            }
+            try series.add(delta)
+        }
+        let contents = try series.contents()
+        let time = noon.advanced(by: .seconds(15))
+        let error = #expect(throws: StoreError.self) {
+            try series.moment(at: time, of: "u1-1", in: contents, KeyRing.none)
+        }
+        #expect(error?.description == "the delta log has a gap at revisions 11 to 20")
+    }
+
     @Test func `the log does not bring forward a backup of a cluster that has gone back`() throws {
         var contents = try Self.contents(fulls: [10, 30], [11...50])
         contents.backups[1].isAstray = true

@@ -46,6 +46,12 @@ extension BackupSeries {
         let after = rest.first
         // Whoever began to look anew does not know what was before: the part before does.
         let previous = parts.last { $0.last < part.first && $0.time <= time }
+        let hasPredecessor = parts.contains { $0.first < part.first && $0.last >= part.first - 1 }
+        if last == nil, !hasPredecessor, let previous {
+            // The last revision before the gap may be far older than the one at that time.
+            let missing = (previous.last + 1)...(part.first - 1)
+            throw StoreError(.notFound, DeltaGap.describe(missing))
+        }
         let before =
             last.map { PastMoment.Read(delta.moments[$0]) }
             ?? previous.map { PastMoment.Read(revision: $0.last, time: $0.time) }
