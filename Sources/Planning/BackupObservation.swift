@@ -66,6 +66,8 @@ package struct BackupObservation: Hashable, Sendable {
     package var log: LogObservation?
     /// What the store has lost of the log since the last full backup.
     package var logLoss: String?
+    /// A gap in the delta log that a full backup closed within the last day.
+    package var closedGap: String?
     /// The need of the log (`LogObservation.need`) that the last full backup has met.
     package var answered: UInt32?
     /// Somebody writes it.
@@ -96,6 +98,8 @@ package struct BackupOrder: Hashable, Sendable {
     package var reason: String
     /// The `EtcdBackup` that asks for it; nil: the schedule does, or the operator.
     package var request: String?
+    /// `spec.backup.schedule` calls for it.
+    package var isScheduled = false
 
     package init(_ reason: String, for request: String? = nil) {
         self.reason = reason
@@ -149,7 +153,9 @@ package func backupDue(_ seen: Observation) -> BackupOrder? {
         return BackupOrder("the latest backup is dated in the future")
     }
     guard let next = backups.next, next <= now else { return nil }
-    return BackupOrder("scheduled for \(next)")
+    var order = BackupOrder("scheduled for \(next)")
+    order.isScheduled = true
+    return order
 }
 
 /// Whether the delta log can be written now: it begins with a full backup.
@@ -203,7 +209,12 @@ package func storeIsToBeLookedAt(_ seen: Observation) -> Bool {
         record.desired != .deleted
     else { return false }
     guard let last = [backups.looked, backups.tried].compactMap(\.self).max() else { return true }
-    return seen.now.wall.since(last) >= .seconds(backups.failure == nil ? 86_400 : 3600)
+    let elapsed = seen.now.wall.since(last)
+    // One lost segment makes all later ones useless until the next full backup.
+    if seen.spec.backup.continuous.isEnabled, record.desired == .up {
+        return elapsed >= .seconds(900)
+    }
+    return elapsed >= .seconds(backups.failure == nil ? 86_400 : 3600)
 }
 
 extension Observation {
@@ -266,11 +277,12 @@ extension Observation {
         status.message = backups.failure ?? backups.problems.first ?? backups.zoneProblem
         status.message = status.message ?? backups.warnings.first
         if spec.backup.continuous.isEnabled, let log = backups.log {
+            let gap = log.gap(at: now.wall) ?? backups.closedGap
             status.log = BackupStatus.Log(
                 first: log.first,
                 revision: log.revision,
                 time: log.time,
-                message: log.failure ?? backups.logNeeds ?? log.gap(at: now.wall)
+                message: log.failure ?? backups.logNeeds ?? gap
             )
         }
         status.recoverable = backups.recoverable

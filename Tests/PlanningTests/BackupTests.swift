@@ -69,6 +69,36 @@ import Testing
         #expect(storeIsToBeLookedAt(seen))
     }
 
+    @Test func `with a delta log the store is checked every 15 minutes`() {
+        var seen = Self.cluster()
+        seen.spec.backup.continuous.isEnabled = true
+        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 899)
+        #expect(!storeIsToBeLookedAt(seen))
+        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 900)
+        #expect(storeIsToBeLookedAt(seen))
+    }
+
+    @Test func `the backup after a restore does not count as scheduled`() {
+        #expect(backupDue(Self.cluster(dueIn: 0))?.isScheduled == true)
+        #expect(backupDue(Self.cluster().with { $0.incarnation = 2 })?.isScheduled == false)
+    }
+
+    @Test func `an open gap triggers a full backup, and a closed one is only reported`() {
+        var seen = Self.cluster()
+        seen.spec.backup.continuous.isEnabled = true
+        seen.backups?.log = LogObservation(incarnation: 1, first: 7, revision: 9)
+        seen.backups?.log?.time = Orders.now.wall
+        seen.backups?.logLoss = "a gap at revision 8"
+        #expect(backupDue(seen)?.reason.contains("a gap at revision 8") == true)
+
+        seen.backups?.logLoss = nil
+        seen.backups?.closedGap = "a gap at revision 5"
+        let closed = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(backupDue(seen) == nil)
+        #expect(closed.backup?.log?.message == "a gap at revision 5")
+        #expect(closed.condition(.backupHealthy)?.reason == "BackupTaken")
+    }
+
     @Test func `a log of changes begins with a full backup, and with another one where it must`() {
         var seen = Self.cluster()
         seen.spec.backup.schedule = nil
