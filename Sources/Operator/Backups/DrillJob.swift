@@ -116,12 +116,21 @@ package struct DrillJob: Sendable {
         tell("listing restore points")
         let spec = record.accepted.spec.backup
         let series = try BackupSeries(of: cluster.name, spec)
+        let uploaded = cluster.lastUpload(to: spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }
         let moments =
             moment.map { [$0] } ?? [PastSnapshot.Moment("latest")]
             + [contents.randomMoment(of: record.uid)].compactMap(\.self)
         let pasts = try moments.map { moment throws(OperatorError) in
-            try PastSnapshot(at: moment, in: contents, series, spec, uid: record.uid, cluster)
+            try PastSnapshot(
+                at: moment,
+                in: contents,
+                series,
+                spec,
+                uid: record.uid,
+                cluster,
+                uploaded: uploaded
+            )
         }
         // There may be nothing but the newest.
         return pasts.count == 2 && pasts[0].name == pasts[1].name ? [pasts[0]] : pasts

@@ -60,19 +60,22 @@ package struct PastSnapshot {
     ///   - contents: What the series has.
     ///   - uid: Tells the cluster from others of its name; nil where nothing is known of it here.
     ///   - known: What is kept of it here, likewise.
+    ///   - uploaded: `ClusterDirectory.lastUpload`, from before `contents` was listed.
     init(
         at moment: Moment,
         in contents: BackupSeries.Contents,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,
         uid: String?,
-        _ known: ClusterDirectory?
+        _ known: ClusterDirectory?,
+        uploaded: StoredChange?
     ) throws(OperatorError) {
         let name = moment.wanted.backup ?? ""
         try series.checkReadable(moment.wanted, in: contents, of: uid)
         let named = try series.backup(name, in: contents, of: uid)
         let wanted = try moment.restore(from: named.revision)
-        target = try LogTarget(wanted, near: named, in: contents, series, spec) {
+        target = try LogTarget(wanted, near: named, in: contents, series, spec, uploaded: uploaded)
+        {
             known?.logTime(of: $0, in: contents)
         }
         backup = target?.base ?? named
@@ -88,8 +91,9 @@ package struct PastSnapshot {
         _ known: ClusterDirectory?
     ) throws(OperatorError) {
         let series = try BackupSeries(of: cluster, spec, with: known)
+        let uploaded = known?.lastUpload(to: spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }
-        try self.init(at: moment, in: contents, series, spec, uid: uid, known)
+        try self.init(at: moment, in: contents, series, spec, uid: uid, known, uploaded: uploaded)
     }
 
     /// For people.
@@ -97,8 +101,19 @@ package struct PastSnapshot {
         target.map { "revision \($0.revision)" } ?? "backup \(backup.name)"
     }
 
-    /// Reads all that it takes, and writes nothing here. The store remembers a backup that is
-    /// damaged.
+    /// Fails if a gap in the delta log keeps `latest` from reaching the last saved revision.
+    func checkForGap() throws(OperatorError) {
+        guard let target, let gap = target.gap else { return }
+        throw OperatorError(
+            .damaged,
+            "a restore of \(series.cluster) would stop at revision \(target.revision): \(gap)",
+            at: series.store.place,
+            remedy: "put the segments back, or take a full backup with `etcd-operator backup "
+                + "create \(series.cluster.argument)`"
+        )
+    }
+
+    /// Reads everything that a restore would need, and marks damaged objects in the store.
     package func verify(tell: (String) -> Void) throws(OperatorError) {
         let ring = try spec.keyRing()
         let pace = Pace()
@@ -108,10 +123,13 @@ package struct PastSnapshot {
                 if let text { tell(text) }
             }
         }
-        for part in target?.deltas ?? [] {
+        // The target omits a damaged last segment, which has to be read to get marked.
+        let segments = target?.gap == nil ? target?.deltas : contents.deltas(after: backup)
+        for part in segments ?? [] {
             tell("reading delta log segments up to revision \(part.last)")
             _ = try storing { () throws(StoreError) in try series.fetch(part, ring) }
         }
+        try checkForGap()
     }
 
     /// Writes it as the snapshot file that etcd's own programs read.

@@ -82,6 +82,7 @@ package final class RestoreDrill: Sendable {
         log: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> Outcome {
+        try past.checkForGap()
         let begun = monotonicNow()
         try checkRoom(for: past, in: folder)
         let path = folder + "/past.db"
@@ -206,7 +207,9 @@ package final class RestoreDrill: Sendable {
         everything.revision = revision
         everything.countOnly = true
         let count = try await client.range(everything, timeout: .minutes(10)).count
-        guard count == facts.keys else { return "has \(count) keys, expected \(facts.keys)" }
+        guard count == facts.keys else {
+            return "has \(counted(Int(count), "key")), expected \(facts.keys)"
+        }
         var write = PutRequest()
         (write.key, write.value) = (Data("drill".utf8), Data("passed".utf8))
         let written = try await client.put(write).header.revision

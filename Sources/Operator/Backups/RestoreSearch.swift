@@ -124,7 +124,7 @@ struct RestoreSearch {
             throw unclear(why, series, wanted)
         }
         let spec = try spec()
-        let target = try LogTarget(endOf: last, in: contents, series, spec)
+        let target = try LogTarget(endOf: last, in: contents, series, spec, uploaded: nil)
         return (.backup(last, series, spec, target), FormerLives(of: last, in: contents))
     }
 
@@ -188,6 +188,7 @@ struct RestoreSearch {
             }
             if !isStored { series = try BackupSeries(of: owner, spec, with: cluster) }
         }
+        let uploaded = state.cluster(owner).lastUpload(to: spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }
         let uid = other == nil ? try cluster.record()?.uid : nil
         try series.checkReadable(wanted, in: contents, of: uid)
@@ -220,9 +221,15 @@ struct RestoreSearch {
             // What the log tells of came after another history than this backup's.
             return (.backup(backup, series, spec, nil), past)
         }
-        let target = try LogTarget(wanted, near: backup, in: contents, series, spec) { lineage in
-            other == nil ? cluster.logTime(of: lineage, in: contents) : nil
-        }
+        let target = try LogTarget(
+            wanted,
+            near: backup,
+            in: contents,
+            series,
+            spec,
+            uploaded: uploaded,
+            known: { other == nil ? cluster.logTime(of: $0, in: contents) : nil }
+        )
         guard let target else { return (.backup(backup, series, spec, nil), past) }
         // Where all data is lost there is nobody to ask, and old users are better than none.
         if wanted.allowsOldUsers != true, !wanted.id.hasPrefix(dataLoss) {

@@ -1,5 +1,5 @@
 import Backup
-import ClusterAPI
+package import ClusterAPI
 import Planning
 import Storage
 
@@ -94,7 +94,23 @@ struct LogDirectory: Sendable {
 }
 
 /// A change that a store should have, in a backup or in the log.
-struct StoredChange {
+package struct StoredChange: Sendable {
     let lineage: String
     let revision: Int64
+
+    /// The revision, if the change belongs to this lineage.
+    package func lastRevision(in lineage: String) -> Int64? {
+        lineage == self.lineage ? revision : nil
+    }
+}
+
+extension ClusterDirectory {
+    /// The last change that the delta log writer uploaded to the store that `spec` names; nil if
+    /// that is unknown. Call this before listing the store, because uploads continue meanwhile.
+    package func lastUpload(to spec: ClusterSpec.Backup) -> StoredChange? {
+        guard let log = LogDirectory(of: backups).observation(), log.isAstray != true,
+            let store = log.store, store == spec.place, let known = try? record()
+        else { return nil }
+        return StoredChange(lineage: "\(known.uid)-\(log.incarnation)", revision: log.revision)
+    }
 }

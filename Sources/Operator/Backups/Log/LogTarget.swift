@@ -10,12 +10,15 @@ package struct LogTarget: Sendable {
     package let revision: Int64
     /// What is known of the time that was asked for; nil where a revision was.
     package let moment: PastMoment?
+    /// The gap that keeps `latest` from reaching the last saved revision; nil for other targets.
+    package let gap: DeltaGap?
 
     /// `latest` is the newest that can be reached. Nil where that is a backup, or one is named and
     /// nothing else.
     ///
     /// - Parameters:
     ///   - backup: The one that is named with it: it tells which of the cluster's lives is meant.
+    ///   - uploaded: `ClusterDirectory.lastUpload`, from before `contents` was listed.
     ///   - known: All that there was at this time, in the life of that lineage, is in the log.
     package init?(
         _ wanted: ClusterSpec.Restore,
@@ -23,11 +26,12 @@ package struct LogTarget: Sendable {
         in contents: BackupSeries.Contents,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,
+        uploaded: StoredChange?,
         known: (_ lineage: String) -> Timestamp?
     ) throws(OperatorError) {
         guard wanted.time != nil || wanted.revision != nil else {
             guard wanted.backup == "latest" else { return nil }
-            let end = try LogTarget(endOf: backup, in: contents, series, spec)
+            let end = try LogTarget(endOf: backup, in: contents, series, spec, uploaded: uploaded)
             guard let end else { return nil }
             self = end
             return
@@ -63,14 +67,22 @@ package struct LogTarget: Sendable {
         }
         // To whoever makes the snapshot 0 means all that there is.
         guard revision > 0, let (base, deltas) = contents.base(for: revision, in: lineage) else {
+            let requested = revision
+            let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
+            let blocking = gaps.last { candidate in
+                let end = candidate.closedBy?.revision ?? candidate.lastSaved
+                return candidate.revisions.lowerBound <= requested && requested <= end
+            }
+            let cause = blocking.map { ": \($0)" } ?? ""
             throw OperatorError(
                 .notFound,
-                "revision \(revision) of \(series.cluster) cannot be restored",
+                "revision \(requested) of \(series.cluster) cannot be restored\(cause)",
                 at: series.store.place,
                 remedy: "restorable: \(contents.reach(of: lineage))"
             )
         }
         (self.base, self.deltas) = (base, deltas)
+        gap = nil
     }
 
     /// All that is saved of a life of the cluster; nil where nothing came after the backup.
@@ -78,11 +90,17 @@ package struct LogTarget: Sendable {
         endOf backup: Backup,
         in contents: BackupSeries.Contents,
         _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup
+        _ spec: ClusterSpec.Backup,
+        uploaded: StoredChange?
     ) throws(OperatorError) {
-        deltas = try series.deltas(after: backup, in: contents, spec)
-        guard let last = deltas.last else { return nil }
-        (base, revision, moment) = (backup, last.last, nil)
+        if backup.isAstray == true { return nil }
+        let segments = try series.deltas(after: backup, in: contents, spec)
+        let reached = segments.last?.last ?? backup.revision
+        let lastUploaded = uploaded?.lastRevision(in: backup.lineage)
+        let found = contents.gap(after: reached, in: backup.lineage, uploaded: lastUploaded)
+        if segments.isEmpty, found == nil { return nil }
+        (base, revision, moment) = (backup, reached, nil)
+        (deltas, gap) = (segments, found)
     }
 
     /// Refuses a revision whose users and roles nobody has saved. No watch tells of those, so they
@@ -121,6 +139,7 @@ package struct LogTarget: Sendable {
 
     /// For people: `revision 12`, and for a moment what is known of it and of the next revision.
     var name: String {
+        if let gap { return "revision \(revision) (\(gap))" }
         guard let moment else { return "revision \(revision)" }
         let next = moment.after.map { ", and revision \($0.revision) at \($0.time)" } ?? ""
         return "revision \(revision) (observed at \(moment.before.time)\(next))"
@@ -195,8 +214,8 @@ extension BackupSeries.Contents {
 }
 
 extension BackupSeries {
-    /// All parts of the log that bring a backup forward. Whoever wrote the last one may have died
-    /// in the middle of it, and a folder has that under its name: nothing else is lost by that.
+    /// The segments that follow a backup, without the last one if that is damaged: a writer that
+    /// crashes can leave a partial file in a directory store.
     fileprivate func deltas(
         after backup: Backup,
         in contents: Contents,
