@@ -81,6 +81,18 @@ struct BackupScope: ParsableArguments {
     }
 
     func series() throws -> BackupSeries { try BackupSeries(of: try name, try spec) }
+
+    /// The cluster's directory; nil with --filename.
+    func directory() throws -> ClusterDirectory? {
+        filename == nil ? try state.open().cluster(try name) : nil
+    }
+
+    /// Updates the operator's view of the backup store. If that fails here, the operator's next
+    /// periodic check does it.
+    func refreshStatus(memberBinary: String? = nil) {
+        guard (try? spec.store.isThere) == true, let cluster = try? directory() else { return }
+        try? BackupJob(of: cluster, memberBinary: memberBinary) { _ in }.look()
+    }
 }
 
 /// One backup of a cluster's.
@@ -131,6 +143,10 @@ struct BackupCreate: AsyncParsableCommand {
     @Flag(help: .hidden)
     var scheduled = false
 
+    /// With --scheduled: the operator needs the backup outside the schedule.
+    @Flag(help: .hidden)
+    var automatic = false
+
     /// The `EtcdBackup` that asks for it.
     @Option(help: .hidden)
     var request: String?
@@ -153,6 +169,7 @@ struct BackupCreate: AsyncParsableCommand {
         )
         var order = BackupJob.Order()
         order.cause = scheduled && request == nil ? .scheduled : .manual
+        order.isAutomatic = automatic
         order.request = request
         order.seizes = takeOver
         let backup = try await job.run(order)
@@ -170,7 +187,8 @@ struct BackupList: ParsableCommand {
         commandName: "list",
         abstract: "List a cluster's backups, oldest first.",
         discussion: """
-            Lists the full backups in the cluster's backup store.
+            Lists the full backups in the cluster's backup store. Gaps in the delta log are \
+            reported on standard error.
 
             EXAMPLES
               # List backups
@@ -194,11 +212,13 @@ struct BackupList: ParsableCommand {
 
     func run() throws {
         let series = try scope.series()
+        let uploaded = try scope.directory()?.lastUpload(to: try scope.spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }
         for (name, problem) in contents.problems.sorted(by: { $0.key < $1.key }) {
             let label = Terminal.standardError.paint("warning:", .yellow)
             Terminal.standardError.write("\(label) backup \(name) is unusable: \(problem)\n")
         }
+        try reportGaps(in: contents, uploaded: uploaded)
         let shown = deleted ? contents.backups : contents.kept
         if shown.isEmpty, output.format.isTable {
             Terminal.standardError.write(
@@ -211,6 +231,21 @@ struct BackupList: ParsableCommand {
             guard let since = contents.deleted[backup.name] else { continue }
             let end = Timestamp(seconds: since.advanced(by: BackupSeries.grace).seconds)
             Terminal.standardError.write("\(backup.name) is deleted; recoverable until \(end)\n")
+        }
+    }
+
+    /// Warns of a gap that stops a restore of `latest`, and notes the others.
+    private func reportGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) throws {
+        let current = contents.backup("latest", of: try scope.uid)?.lineage
+        for lineage in Set(contents.kept.map(\.lineage)).sorted() {
+            for gap in contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage)) {
+                if lineage == current, gap.closedBy == nil {
+                    warn(of: gap)
+                    scope.refreshStatus()
+                } else {
+                    Terminal.standardError.write("note: \(gap)\n")
+                }
+            }
         }
     }
 }
@@ -242,7 +277,7 @@ struct BackupDescribe: ParsableCommand {
             layout.pair("Cluster ID", backup.clusterID),
             layout.pair("Incarnation", "\(backup.incarnation)"),
             layout.pair("Time", "\(Timestamp(seconds: backup.time.seconds))"),
-            layout.pair("Cause", backup.cause.rawValue),
+            layout.pair("Cause", backup.causeText),
             layout.pair("Revision", "\(backup.revision)"),
             layout.pair("Compacted", compacted),
             layout.pair("HashKV", "\(backup.hash)"),

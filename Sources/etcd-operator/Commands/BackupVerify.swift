@@ -1,7 +1,9 @@
 import ArgumentParser
+import Backup
 import ClusterAPI
 import Foundation
 import Operator
+import Planning
 
 struct BackupVerify: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -9,7 +11,9 @@ struct BackupVerify: AsyncParsableCommand {
         abstract: "Verify that a backup or point in time can be restored.",
         discussion: """
             Reads and checks the full backup and any delta log segments that a restore would need. \
-            A damaged backup is no longer counted as usable until it passes verification again.
+            A damaged backup or segment is no longer counted as usable until it passes \
+            verification again. Verifying latest fails if the delta log has a gap after the newest \
+            full backup.
 
             With --restore, also runs a restore drill: restores the data into a temporary member \
             that serves no clients, compares its HashKV and key count, tests a write, and reports \
@@ -39,9 +43,9 @@ struct BackupVerify: AsyncParsableCommand {
     func run() async throws {
         do {
             try await verify()
-            renewStatus()
+            scope.refreshStatus(memberBinary: memberBinary)
         } catch let error as OperatorError where error.code == .damaged {
-            renewStatus()
+            scope.refreshStatus(memberBinary: memberBinary)
             throw error
         }
     }
@@ -50,6 +54,9 @@ struct BackupVerify: AsyncParsableCommand {
         let line = StatusLine()
         defer { line.end() }
         guard restore else {
+            let series = try scope.series()
+            let ring = try scope.spec.keyRing()
+            try storing { () throws(StoreError) in try series.recheckDamagedSegments(ring) }
             let past = try scope.past(moment)
             try past.verify { line.show($0) }
             line.end()
@@ -61,19 +68,10 @@ struct BackupVerify: AsyncParsableCommand {
         Terminal.standardOutput.write(
             """
             revision \(outcome.revision) restored in \(outcome.took.text): \
-            \(outcome.keys) keys, HashKV \(outcome.hash)
+            \(counted(Int(outcome.keys), "key")), HashKV \(outcome.hash)
 
             """
         )
-    }
-
-    /// What the store remembers of it the operator tells from now on. Where that cannot be written
-    /// down here, its own next look finds it.
-    private func renewStatus() {
-        guard scope.filename == nil, (try? scope.spec.store.isThere) == true,
-            let cluster = try? scope.state.open().cluster(scope.name)
-        else { return }
-        try? BackupJob(of: cluster, memberBinary: memberBinary) { _ in }.look()
     }
 
     /// Where the cluster is. Its status tells what came of it.

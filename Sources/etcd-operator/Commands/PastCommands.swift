@@ -9,14 +9,16 @@ import Synchronization
 extension BackupScope {
     /// What the cluster held at some moment.
     func past(_ moment: PastSnapshot.Moment) throws -> PastSnapshot {
-        let known = filename == nil ? try state.open().cluster(try name) : nil
-        return try PastSnapshot(at: moment, of: try name, try spec, uid: try uid, known)
+        try PastSnapshot(at: moment, of: try name, try spec, uid: try uid, try directory())
     }
 
     /// The same, or what it holds now.
     func snapshot(_ moment: ClusterSnapshot.Moment) throws -> ClusterSnapshot {
         switch moment {
-        case .past(let moment): return .past(try past(moment))
+        case .past(let moment):
+            let found = try past(moment)
+            if let gap = found.target?.gap { warn(of: gap) }
+            return .past(found)
         case .now:
             guard filename == nil else {
                 throw CommandFailure(
@@ -30,6 +32,13 @@ extension BackupScope {
             return .present(try PresentSnapshot(of: directory.cluster(known.name)))
         }
     }
+}
+
+/// Warns that `latest` stops at a gap in the delta log.
+func warn(of gap: DeltaGap) {
+    let label = Terminal.standardError.paint("warning:", .yellow)
+    let reached = gap.revisions.lowerBound - 1
+    Terminal.standardError.write("\(label) latest stops at revision \(reached): \(gap)\n")
 }
 
 extension PastSnapshot.Moment: ExpressibleByArgument {

@@ -10,7 +10,7 @@ extension Backup: Printable {
     func cells(wide: Bool) -> [String] {
         let basic = [
             name, Timestamp(seconds: time.seconds).description, "\(revision)",
-            Quantity(bytes: object.size).rounded.replacing(" ", with: ""), cause.rawValue,
+            Quantity(bytes: object.size).rounded.replacing(" ", with: ""), causeText,
         ]
         guard wide else { return basic }
         return basic + [
@@ -18,6 +18,8 @@ extension Backup: Printable {
             "\(hash)", confirmedBy ?? "", keyID ?? "",
         ]
     }
+
+    var causeText: String { isAutomatic == true ? "Automatic" : cause.rawValue }
 
     var reference: String { "backup/\(name)" }
 
