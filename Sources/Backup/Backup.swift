@@ -31,6 +31,9 @@ package struct Backup: Hashable, Sendable, Codable {
     /// When it was begun.
     package var time: Timestamp
     package var cause: Cause
+    /// The operator took it outside the schedule, for example after a restore. This is not a
+    /// `Cause`, because earlier releases treat a manifest with an unknown cause as damaged.
+    package var isAutomatic: Bool?
     /// The last revision that it holds.
     package var revision: Int64
     /// Older revisions are gone; -1: none are.

@@ -132,6 +132,8 @@ struct BackupMemory: Hashable, Codable {
     var pruneFailure: String?
     /// Describes the archived backups. Archiving is deliberate, so they are not `problems`.
     var archiveWarning: String?
+    /// A gap in the delta log that a full backup closed within a day before the last check.
+    var closedGap: String?
 
     private static let most = 4000
     /// The name that a problem of the log has.
@@ -150,7 +152,7 @@ struct BackupMemory: Hashable, Codable {
             let others = archived.count > 1 ? " and \(archived.count - 1) older" : ""
             return "archived backups cannot be restored or pruned: \(newest)\(others)"
         }
-        if let last { look(at: last, in: contents) }
+        findGaps(in: contents, uploaded: last)
         let known = contents.backups.compactMap { backup in
             backup.request.map { ($0, BackupObservation.Summary(backup)) }
         }
@@ -165,14 +167,20 @@ extension BackupMemory {
     }
 
     /// Looks for what the store has lost of the log.
-    private mutating func look(at last: StoredChange, in contents: BackupSeries.Contents) {
-        if let end = contents.end(of: last.lineage), end < last.revision {
-            problems[BackupMemory.log] =
-                "the backup store is missing delta log segments after revision \(end)"
-            firstLost = end + 1
-            return
+    private mutating func findGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) {
+        closedGap = nil
+        let newest = contents.kept.max { $0.incarnation < $1.incarnation }
+        guard let lineage = newest?.lineage else { return }
+        let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
+        if let gap = gaps.last {
+            firstLost = max(firstLost ?? 0, gap.revisions.lowerBound)
+            guard let backup = gap.closedBy else {
+                problems[BackupMemory.log] = gap.description
+                return
+            }
+            if wallNow().since(backup.time) < .seconds(86_400) { closedGap = gap.description }
         }
-        let parts = contents.deltas.filter { $0.lineage == last.lineage }
+        let parts = contents.deltas.filter { $0.lineage == lineage }
         if let first = parts.sorted(by: { $0.last < $1.last }).firstAfterHole {
             firstLost = max(firstLost ?? 0, first - 1)
         }
@@ -356,6 +364,7 @@ extension ClusterDirectory {
         seen.answered = memory.answered
         (seen.log, seen.isFollowed) = (log.observation(), log.place.underWay() != nil)
         seen.logLoss = memory.loss
+        seen.closedGap = memory.closedGap
         // Backups that the log began with are let go in time, and what came after them with them.
         // Of those before a loss something is missing on the way to the present.
         let start = memory.firstLost ?? 0

@@ -13,6 +13,8 @@ import Storage
 package struct BackupJob: Sendable {
     package struct Order: Sendable {
         package var cause = Backup.Cause.manual
+        /// See `Backup.isAutomatic`.
+        package var isAutomatic = false
         /// Whoever else has written backups of this cluster is gone.
         package var seizes = false
         /// The name of the `EtcdBackup` that asks for it.
@@ -395,6 +397,7 @@ package struct BackupJob: Sendable {
             request: order.request,
             resource: record.accepted.toKeep.tree
         )
+        if order.isAutomatic { backup.isAutomatic = true }
         backup.authRevision = authRevision == 0 ? nil : authRevision
         // By now whoever saves changes has found out.
         let log = LogDirectory(of: directory).observation()

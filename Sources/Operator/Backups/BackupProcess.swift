@@ -34,7 +34,8 @@ struct BackupProcess: BackupWork {
             let request = order.request.map { ["--request", $0] } ?? []
             // Members come first, unless somebody waits for it.
             let niceness: Int32? = order.request == nil ? 10 : nil
-            let options = ["--scheduled", "--output", "name"] + request
+            var options = ["--scheduled", "--output", "name"] + request
+            if !order.isScheduled, order.request == nil { options.append("--automatic") }
             try await run("create", options, niceness: niceness)
         case .look: try await run("look", [], niceness: 10)
         case .follow: try await run("follow", [])

@@ -180,6 +180,7 @@ struct Restore: AsyncParsableCommand {
         let found = try find(goal, directory)
         let wanted = found?.wanted ?? goal.wanted
         if plan { return try await explain(wanted, found, directory) }
+        if let gap = found?.target?.gap { warn(of: gap) }
         try file.set(.restore(wanted)) { _ in
             "set to restore from \(place(wanted))"
         }
@@ -237,6 +238,7 @@ struct Restore: AsyncParsableCommand {
         if goal.wanted.url != nil { return nil }
         let spec = try directory.resource()?.spec.backup ?? ClusterSpec.Backup()
         let series = try BackupSeries(of: directory.name, spec, with: directory)
+        let uploaded = directory.lastUpload(to: spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }
         let uid = try directory.record()?.uid
         try series.checkReadable(goal.wanted, in: contents, of: uid)
@@ -253,6 +255,7 @@ struct Restore: AsyncParsableCommand {
                 in: contents,
                 series,
                 spec,
+                uploaded: uploaded,
                 known: { directory.logTime(of: $0, in: contents) }
             )
             if !allowOldUsers { try target?.checkUsers(series, spec) }
@@ -330,6 +333,7 @@ struct Restore: AsyncParsableCommand {
         _ layout: Layout
     ) -> [String] {
         var lines = [layout.pair("Restore to", "revision \(target.revision)")]
+        if let gap = target.gap { lines.append(layout.pair("Incomplete", gap.description)) }
         if let written { lines.append(layout.pair("Written", written)) }
         if let moment = target.moment {
             lines.append(layout.pair("Observed at", "\(moment.before.time)"))
