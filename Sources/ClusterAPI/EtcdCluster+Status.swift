@@ -171,7 +171,7 @@ extension EtcdCluster {
             "Lowest etcd version reported by any member."
         ),
         StatusField("status.replicas", .integer, "Number of members."),
-        StatusField("status.readyReplicas", .integer, "Number of healthy members."),
+        StatusField("status.readyReplicas", .integer, "Number of healthy voting members."),
         StatusField(
             "status.endpoints",
             .texts,

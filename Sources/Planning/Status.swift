@@ -92,7 +92,9 @@ private func describe(
     let serving = seen.serving
     status.incarnation = record.incarnation
     status.replicas = record.members.count
-    status.readyReplicas = serving.count
+    status.readyReplicas = serving.count { member in
+        !member.probe.isLearner && record.member(member.name)?.isVoter == true
+    }
     status.revision = serving.compactMap(\.probe.revision).max()
     status.dbSize = serving.compactMap(\.probe.dbSize).max()
     status.version = serving.compactMap(\.probe.version).min()
@@ -197,17 +199,22 @@ private func judge(
         at: now
     )
     let available = quorum && own > 0 && !status.endpoints.isEmpty
-    status.set(
-        .available,
-        available ? .true : mayServe ? .unknown : .false,
-        reason: available
-            ? "Serving" : stopped ? plan.phase.rawValue : mayServe ? "Refused" : "NotServing",
-        message: count,
-        at: now
-    )
+    if available, let alarm = seen.quotaAlarm {
+        status.set(.available, .false, reason: alarm.reason, message: alarm.message, at: now)
+    } else {
+        status.set(
+            .available,
+            available ? .true : mayServe ? .unknown : .false,
+            reason: available
+                ? "Serving" : stopped ? plan.phase.rawValue : mayServe ? "Refused" : "NotServing",
+            message: count,
+            at: now
+        )
+    }
 
-    let degraded = plan.notes.first { $0.weight == .degraded }
-    let messages = plan.notes.filter { $0.weight == .degraded }.map(\.message)
+    let degraded = plan.notes.first { $0.weight == .degraded } ?? seen.quotaAlarm
+    var messages = plan.notes.filter { $0.weight == .degraded }.map(\.message)
+    if messages.isEmpty, let degraded { messages = [degraded.message] }
     if let failure {
         status.set(.degraded, .true, reason: "StepFailed", message: failure, at: now)
     } else if let degraded {
@@ -256,7 +263,8 @@ private func judge(
     let unmet = plan.notes.first { $0.weight == .unmet }
     let underway = plan.notes.first { $0.weight == .underway }
     let hindrance = unmet ?? degraded ?? underway
-    let ready = available && healthy == voters && hindrance == nil && failure == nil
+    let isSettled = hindrance == nil && failure == nil && !seen.isBeingRebuilt
+    let ready = available && healthy == voters && isSettled
     let why = (
         reason: hindrance?.reason ?? plan.phase.rawValue,
         message: hindrance?.message ?? failure ?? plan.reason
@@ -271,6 +279,21 @@ private func judge(
 }
 
 extension Observation {
+    /// Set while the NOSPACE alarm makes the cluster reject puts.
+    package var quotaAlarm: Note? {
+        guard alarms.contains(where: { $0.kind == .noSpace }) else { return nil }
+        let message =
+            "the database reached its quota (NOSPACE), and puts are rejected until space is freed; "
+            + "if this recurs, raise spec.storage.quota or delete keys"
+        return Note(.degraded, "NoSpace", message)
+    }
+
+    /// A restore or recovery is due or in progress. Its first steps find all members healthy.
+    fileprivate var isBeingRebuilt: Bool {
+        guard case .read(let record) = record else { return false }
+        return record.recovery != nil || wantedRestore(self) != nil
+    }
+
     fileprivate var recordedVoters: Int {
         guard case .read(let record) = record else { return 0 }
         return record.members.filter(\.isVoter).count + (record.strangers?.count ?? 0)

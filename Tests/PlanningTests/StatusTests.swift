@@ -69,6 +69,23 @@ import Testing
         #expect(health(hasServed: true, for: .seconds(100)) == .unhealthy)
     }
 
+    @Test func `a learner does not count as a ready replica`() {
+        let seen = Orders.voters(2, learner: true)
+        let result = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(result.members.map(\.health) == [.healthy, .healthy, .healthy])
+        #expect(result.readyReplicas == 2)
+    }
+
+    @Test func `a cluster that rejects puts is degraded and not available`() {
+        let seen = Orders.full()
+        let result = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        for kind in [Condition.Kind.ready, .available, .degraded] {
+            #expect(result.condition(kind)?.reason == "NoSpace")
+        }
+        #expect(result.condition(.available)?.status == .false)
+        #expect(result.condition(.quorumHealthy)?.status == .true)
+    }
+
     @Test func `a failed step shows in the conditions`() {
         let seen = Orders.healthy().ended(0)
         let status = status(of: seen, plan: plan(seen), failure: "no such program", previous: nil)

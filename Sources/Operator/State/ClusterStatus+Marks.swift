@@ -38,11 +38,13 @@ extension ClusterStatus {
             members[index].processID = nil
             members[index].message = "the process exited after the last reconcile"
         }
-        readyReplicas = members.count { $0.health == .healthy }
+        readyReplicas = members.count { $0.health == .healthy && $0.role != .learner }
         let message = "at most \(readyReplicas) of \(members.count) members are healthy"
         set(.ready, .false, reason: "MembersNotServing", message: message, at: now)
         set(.degraded, .true, reason: "MembersNotServing", message: message, at: now)
-        guard readyReplicas * 2 <= members.count else { return }
+        // Only voters have endpoints, and none is published during bootstrap.
+        let voters = endpoints.isEmpty ? members.count : endpoints.count
+        guard readyReplicas * 2 <= voters else { return }
         set(.quorumHealthy, .false, reason: "NoQuorum", message: message, at: now)
         set(.available, .false, reason: "NotServing", message: message, at: now)
         // Any other phase says why it would not run under an operator either.

@@ -1,0 +1,74 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// What `rollout status` concludes from the record and the status.
+@Suite struct RolloutProgressTests {
+    private var wanted: ClusterSpec.Restore {
+        var restore = ClusterSpec.Restore()
+        restore.id = "back"
+        restore.backup = "latest"
+        return restore
+    }
+
+    /// A healthy cluster whose accepted spec requests a restore.
+    private func requested() -> Observation {
+        var seen = Orders.healthy()
+        seen.spec.restore = wanted
+        let spec = seen.spec
+        return seen.with(record: { $0.accepted.spec = spec })
+    }
+
+    private func restored(isDone: Bool) -> Observation {
+        var restore = RestoreRecord(id: "back", begun: Orders.now.wall, source: "x", revision: 4)
+        restore.isDone = isDone
+        return requested().with(record: { $0.restores = [restore] })
+    }
+
+    private func observed(_ seen: Observation) -> ClusterStatus {
+        var result = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        result.observedGeneration = seen.known.accepted.metadata.generation
+        return result
+    }
+
+    private func progress(_ seen: Observation, isCurrent: Bool = true) -> RolloutProgress {
+        RolloutProgress(seen.known, observed(seen), isCurrent: isCurrent)
+    }
+
+    @Test func `a restore is awaited while its backup is fetched`() {
+        #expect(progress(requested()) == .waiting("fetching the backup"))
+    }
+
+    @Test func `a cluster is not ready when a restore is about to stop its members`() {
+        var seen = requested()
+        var prepared = PreparedRestore(wanted, tried: Orders.now.wall)
+        prepared.snapshot = "restore/snapshot-1.db"
+        seen.prepared = prepared
+        #expect(plan(seen).steps == [.beginRestore(prepared)])
+        #expect(observed(seen).condition(.ready)?.status == .false)
+        #expect(progress(seen) == .waiting(plan(seen).reason))
+    }
+
+    @Test func `a restore is complete only when the record says so`() {
+        #expect(progress(restored(isDone: false)) == .waiting("waiting for restore back"))
+        let seen = restored(isDone: true)
+        #expect(progress(seen) == .complete(generation: seen.known.accepted.metadata.generation))
+    }
+
+    @Test func `a backup that cannot be fetched fails the rollout`() {
+        var seen = requested()
+        var prepared = PreparedRestore(wanted, tried: Orders.now.wall)
+        prepared.failure = "no such backup"
+        seen.prepared = prepared
+        #expect(progress(seen) == .failed("cannot start restore back: no such backup"))
+    }
+
+    @Test func `a stale status never completes a rollout`() {
+        let seen = Orders.healthy()
+        let waiting = RolloutProgress.waiting("waiting for the operator to reconcile the cluster")
+        #expect(progress(seen, isCurrent: false) == waiting)
+        var rebuilt = seen.known
+        rebuilt.incarnation += 1
+        #expect(RolloutProgress(rebuilt, observed(seen), isCurrent: true) == waiting)
+    }
+}
