@@ -7,7 +7,7 @@ package struct Event: Hashable, Sendable, Codable {
 
     /// When it happened last.
     package var time: Timestamp
-    /// The cluster, as `namespace/name`.
+    /// The cluster, as `namespace/name`; empty for a spec file that names no cluster.
     package let cluster: String
     package let type: Kind
     /// One word in CamelCase that programs may compare.
@@ -20,14 +20,14 @@ package struct Event: Hashable, Sendable, Codable {
 
     package init(
         time: Timestamp,
-        cluster: ClusterName,
+        cluster: ClusterName?,
         type: Kind,
         reason: String,
         message: String,
         count: Int = 1
     ) {
         self.time = time
-        self.cluster = cluster.description
+        self.cluster = cluster?.description ?? ""
         self.type = type
         self.reason = reason
         self.message = message

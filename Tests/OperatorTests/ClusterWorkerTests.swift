@@ -129,6 +129,7 @@ final class Workshop: Sendable {
         #expect(ready?.reason == "SpecRejected", "\(String(describing: ready))")
         #expect(ready?.message.contains("/specs/a.yaml: error: spec.engine.etcd.version") == true)
         #expect(ready?.message.contains("/bin/etcd is 3.5.1, not 3.6") == true)
+        #expect(shop.worker.rejection?.file == "/specs/a.yaml")
 
         shop.declare("replicas: 5, " + engine.replacing("VERSION", with: "'3.5'"))
         _ = await shop.worker.pass()
@@ -137,6 +138,7 @@ final class Workshop: Sendable {
         #expect(accepted.spec.engine == .etcd(version: "3.5", binary: "/bin/etcd"))
         #expect(accepted.metadata.generation == record.accepted.metadata.generation + 1)
         #expect(try shop.cluster.status()?.condition(.ready)?.reason != "SpecRejected")
+        #expect(shop.worker.rejection == nil)
     }
 
     @Test(.timeLimit(.minutes(1)))

@@ -3,6 +3,7 @@ import Glibc
 import Operator
 import Planning
 import Storage
+import Synchronization
 import TestKit
 import Testing
 
@@ -188,6 +189,31 @@ struct LocalOperatorTests {
             #expect(try await fleet.etcdctl("get", "b", "--print-value-only") == "2\n")
         }
         try await fleet.clean()
+    }
+
+    @Test func `a running operator reports a file that does not parse`() async throws {
+        let fleet = try Fleet()
+        try fleet.break(with: "kind: [broken")
+        try await fleet.operate { _ in
+            let state = try fleet.state
+            try await eventually("the report lists the file") {
+                await rejectedFiles(reportedIn: state) == [fleet.specs + "/alpha.yaml"]
+            }
+            try await eventually("the event is written") {
+                try state.specEvents().map(\.reason) == ["SpecRejected"]
+            }
+        }
+        try await fleet.clean()
+    }
+
+    /// The request blocks its thread, which the operator in this process may need.
+    private func rejectedFiles(reportedIn state: StateDirectory) async -> [String] {
+        let files = Mutex<[String]>([])
+        await OwnThread.run {
+            guard case .report(let report) = state.requestReport() else { return }
+            files.withLock { $0 = report.rejections.map(\.file) }
+        }
+        return files.withLock { $0 }
     }
 
     @Test func `a missing program is told, and nothing is written`() async throws {

@@ -60,6 +60,17 @@ import Testing
         #expect(Set(heads).count == heads.count)
     }
 
+    @Test func `each rejected spec file has one sample, with its path escaped`() {
+        let text = ClusterMetrics.text(
+            of: [],
+            rejectedFiles: ["/s/a\"b\\.yaml", "/s/a\"b\\.yaml"],
+            at: Timestamp(seconds: 100),
+            isManaged: true
+        )
+        let lines = text.split(separator: "\n").filter { $0.hasPrefix("etcd_operator_spec") }
+        #expect(lines == [#"etcd_operator_spec_file_rejected{file="/s/a\"b\\.yaml"} 1"#])
+    }
+
     @Test func `what nobody knows has no line`() {
         let bare = EtcdCluster(metadata: Metadata(name: "new"))
         let text = ClusterMetrics.text(of: [bare], at: Timestamp(seconds: 100), isManaged: true)

@@ -7,6 +7,19 @@ struct ControlRequest: Hashable, Sendable, Codable {
     var name: String
 }
 
+/// Asks for an `OperatorReport`. If it names a cluster, that cluster is reconciled first.
+struct ReportRequest: Hashable, Sendable, Codable {
+    /// Distinguishes this request from a `ControlRequest`.
+    var report = true
+    var namespace: String?
+    var name: String?
+
+    var cluster: ClusterName? {
+        guard let namespace, let name else { return nil }
+        return ClusterName(namespace: namespace, name: name)
+    }
+}
+
 /// Without an error it is done.
 struct ControlReply: Hashable, Sendable, Codable {
     struct Failure: Hashable, Sendable, Codable {

@@ -13,6 +13,7 @@ struct ControlServer {
     let path: String
     let group: MultiThreadedEventLoopGroup
     let perform: Perform
+    let report: @Sendable (_ reconciling: ClusterName?) async -> OperatorReport
     let logger: Logger
 
     /// A command is short; who sends more is cut off.
@@ -88,9 +89,9 @@ struct ControlServer {
                     received += buffer.readableBytesView
                     guard received.count <= ControlServer.maxLine else { return }
                     while let end = received.firstIndex(of: UInt8(ascii: "\n")) {
-                        let reply = await answer(received[..<end])
+                        let reply = await respond(to: received[..<end])
                         received.removeFirst(end + 1)
-                        let line = JSON.encode(reply, pretty: false) + [UInt8(ascii: "\n")]
+                        let line = reply + [UInt8(ascii: "\n")]
                         try await outbound.write(ByteBuffer(bytes: line))
                     }
                 }
@@ -99,6 +100,13 @@ struct ControlServer {
             // The client is gone; there is nobody to tell.
             return
         }
+    }
+
+    private func respond(to line: ArraySlice<UInt8>) async -> [UInt8] {
+        if let request = try? JSON.decode(ReportRequest.self, from: line) {
+            return JSON.encode(await report(request.cluster), pretty: false)
+        }
+        return JSON.encode(await answer(line), pretty: false)
     }
 
     private func answer(_ line: ArraySlice<UInt8>) async -> ControlReply {

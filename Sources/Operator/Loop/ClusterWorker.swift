@@ -30,6 +30,13 @@ package actor ClusterWorker {
     /// Why the present text of the spec is not accepted, though it is right in itself; nil when it
     /// is.
     private var refusal: String?
+    /// `refusal`, for readers that must not wait for a reconcile.
+    private let lastRejection = Mutex<SpecRejection?>(nil)
+    /// Opened when the next reconcile has finished.
+    private let awaitingPass = Mutex<[Latch]>([])
+    /// The first member of a rebuilt cluster, until it is started. Its record says `launched`
+    /// from the beginning, because it must never start with an empty data directory.
+    var unstartedSeed: String?
     /// Why some member's copy does not agree with the record; nil when all do.
     private var untold: OperatorError?
     private var failures = 0
@@ -111,12 +118,32 @@ package actor ClusterWorker {
     /// Orders that are not answered yet.
     package var waiting: Int { orders.count }
 
+    /// The latest status, if it could not be saved.
+    package nonisolated var unsavedStatus: UnsavedStatus? { statuses.unsaved }
+
+    /// Why a spec that is valid in itself cannot be applied to this cluster.
+    package nonisolated var rejection: SpecRejection? { lastRejection.withLock { $0 } }
+
+    /// Triggers a reconcile and waits a few seconds for it to finish.
+    nonisolated func refresh() async {
+        let finished = Latch()
+        awaitingPass.withLock { $0.append(finished) }
+        bell.ring()
+        _ = await finished.wait(atMost: .seconds(3))
+    }
+
     /// One look and what follows from it. Returns when to look again.
     package func pass() async -> Duration {
         let began = Instant(monotonic: clocks.monotonicNow(), wall: clocks.wallNow())
         passBegan.withLock { $0 = began }
         defer { passBegan.withLock { $0 = nil } }
+        let waiters = awaitingPass.withLock { latches -> [Latch] in
+            let taken = latches
+            latches = []
+            return taken
+        }
         let wait = await look()
+        for waiter in waiters { waiter.open() }
         guard stuckSince != nil, !hasEnded else { return wait }
         let time = clocks.monotonicNow() - began.monotonic
         reporter.tell(
@@ -142,10 +169,9 @@ package actor ClusterWorker {
     package nonisolated func tellIfStuck() {
         guard let began = stuckSince else { return }
         let metadata: Logger.Metadata = ["cluster": "\(name)"]
-        do throws(OperatorError) {
-            let isNews = try statuses.amend { $0.markStuck(since: began, at: clocks.wallNow()) }
-            if isNews { logger.warning("reconcile is stuck", metadata: metadata) }
-        } catch {
+        let outcome = statuses.amend { $0.markStuck(since: began, at: clocks.wallNow()) }
+        if outcome.isNew { logger.warning("reconcile is stuck", metadata: metadata) }
+        if let error = outcome.failure {
             logger.error("cannot write the status: \(error)", metadata: metadata)
         }
     }
@@ -160,6 +186,8 @@ package actor ClusterWorker {
         settle()
         let doubt = specs.rejection(name) ?? specs.outOfReach(name)
         let (cluster, mishap) = await prepare(declared, missing, doubt)
+        let refused = refusal.map { specs.refusal(of: declared, because: $0) }
+        lastRejection.withLock { $0 = refused }
         if hasEnded { return .zero }
         // A step that changed the record may not have reached them all.
         if case .read(let known) = record, untold != nil || known != told {
@@ -168,6 +196,7 @@ package actor ClusterWorker {
         var failure = mishap?.description
         var (seen, plan, exits) = await decide(cluster, missing, specs)
         if Task.isCancelled { return .zero }
+        reporter.tellQuotaAlarm(seen)
         reporter.tell(plan, exits)
         let notYet = await execute(plan, seen, cluster, declared.file)
         if let notYet {
@@ -277,6 +306,7 @@ package actor ClusterWorker {
             return (cluster, nil)
         }
         var mishap: OperatorError?
+        refusal = nil
         if missing == nil {
             do throws(OperatorError) {
                 try await accept(declared)
@@ -321,7 +351,6 @@ package actor ClusterWorker {
     /// A changed spec is a new generation, on disk before anything follows from it.
     private func accept(_ declared: SpecCatalog.Declared) async throws(OperatorError) {
         guard case .read(var changed) = record else { return }
-        refusal = nil
         var wanted = changed.accepted
         do throws(SpecProblem) {
             let declaration = try declared.declaration.cluster(for: changed)

@@ -27,6 +27,7 @@ package final class LocalOperator: Sendable {
     private let fleet = Fleet()
     private let ballast: Ballast
     private let workers = Mutex<[ClusterName: ClusterWorker]>([:])
+    private let specsChanged = Bell()
 
     /// Takes the state directory and looks around; nothing is changed before `run`.
     package init(_ configuration: OperatorConfiguration, logger: Logger) throws(OperatorError) {
@@ -98,6 +99,7 @@ package final class LocalOperator: Sendable {
             perform: { [self] name, command throws(OperatorError) in
                 try await perform(command, on: name)
             },
+            report: { [self] name in await currentReport(afterReconciling: name) },
             logger: logger
         )
         var failure: (any Error)?
@@ -114,6 +116,7 @@ package final class LocalOperator: Sendable {
                         address: address,
                         group: group,
                         directory: directory,
+                        report: { [self] in currentReport() },
                         logger: logger
                     )
                     tasks.addTask { await metrics.run() }
@@ -177,7 +180,9 @@ package final class LocalOperator: Sendable {
             var told: Set<String> = []
             tellProblems(&told)
             startWorkers(group, &tasks)
+            tasks.addTask { await LocalOperator.runToEnd { await self.logRejections() } }
             for await _ in specs.changes {
+                specsChanged.ring()
                 tellProblems(&told)
                 startWorkers(group, &tasks)
             }
@@ -193,6 +198,34 @@ package final class LocalOperator: Sendable {
                 // The status may be on that disk.
                 Task { await OwnThread.run { worker.tellIfStuck() } }
             }
+        }
+    }
+
+    /// Reads only memory, so a full or hung disk cannot delay it.
+    private func currentReport() -> OperatorReport {
+        let all = workers.withLock { Array($0.values) }.sorted { $0.name < $1.name }
+        let refused = all.compactMap { $0.rejection }
+        return OperatorReport(
+            unsaved: all.compactMap { $0.unsavedStatus },
+            rejections: specs.current.rejections + refused
+        )
+    }
+
+    private func currentReport(afterReconciling name: ClusterName?) async -> OperatorReport {
+        if let name, let worker = workers.withLock({ $0[name] }) { await worker.refresh() }
+        return currentReport()
+    }
+
+    /// Also runs periodically, to retry failed writes and to pick up the workers' rejections.
+    private func logRejections() async {
+        var log = RejectionLog(directory)
+        while !Task.isCancelled {
+            do throws(OperatorError) {
+                try log.update(currentReport().rejections, at: wallNow())
+            } catch {
+                logger.error("cannot record rejected specs", metadata: ["error": "\(error)"])
+            }
+            await specsChanged.wait(atMost: .seconds(10))
         }
     }
 

@@ -14,6 +14,7 @@ struct Reporter {
     private var events: EventLog
     private let writer: StatusWriter
     private var notes: [Note] = []
+    private var isOverQuota = false
     private(set) var trouble: OperatorError?
     /// What was written down last of the backups that files ask for.
     private var requests: [EtcdBackup]?
@@ -132,6 +133,11 @@ struct Reporter {
     /// How members ended, and what is newly wrong: an event once, and not twice for one exit.
     mutating func tell(_ plan: Plan, _ exits: [ClusterObserver.Exit]) {
         for exit in exits {
+            if exit.isExpected, case .refused = exit.cause {
+                // A member that learns of its removal exits before the operator can stop it.
+                tell(.normal, "MemberStopped", "\(exit.member) exited after its removal")
+                continue
+            }
             tell(
                 exit.isExpected ? .normal : .warning,
                 exit.cause.reason,
@@ -148,6 +154,17 @@ struct Reporter {
         if isScaled, !notes.contains(where: { $0.weight == .underway }) {
             tell(.normal, "Scaled", "the number of voters matches spec.replicas")
         }
+    }
+
+    /// Warns once for each NOSPACE alarm, even if the operator clears it within seconds.
+    mutating func tellQuotaAlarm(_ seen: Observation) {
+        guard let alarm = seen.quotaAlarm else {
+            // Without a member list no member responded, and the alarm may still be raised.
+            if seen.memberList != nil { isOverQuota = false }
+            return
+        }
+        if !isOverQuota { tell(.warning, alarm.reason, alarm.message) }
+        isOverQuota = true
     }
 
     /// The last event of a cluster whose files have just been moved away.
@@ -183,8 +200,15 @@ struct Reporter {
             previous = try? directory.status()
         }
         let new = Planning.status(of: seen, plan: plan, failure: failure, previous: previous)
+        let outcome = writer.write(new)
+        if let error = outcome.failure {
+            logger.error(
+                "cannot write the status",
+                metadata: ["cluster": "\(name)", "error": "\(error)"]
+            )
+        }
+        guard outcome.isNew else { return }
         do throws(OperatorError) {
-            guard try writer.write(new) else { return }
             try tellService(previous, new)
             for member in new.members {
                 let old = previous?.members.first { $0.name == member.name }
@@ -192,7 +216,7 @@ struct Reporter {
             }
         } catch {
             logger.error(
-                "cannot write the status",
+                "cannot record an event",
                 metadata: ["cluster": "\(name)", "error": "\(error)"]
             )
         }

@@ -28,10 +28,12 @@ package enum ClusterMetrics {
 
     /// - Parameters:
     ///   - clusters: With what was last seen of them.
+    ///   - rejectedFiles: Paths of rejected spec files; duplicates are ignored.
     ///   - now: By which ages are told.
     ///   - isManaged: An operator is at work.
     package static func text(
         of clusters: [EtcdCluster],
+        rejectedFiles: [String] = [],
         at now: Timestamp,
         isManaged: Bool
     ) -> String {
@@ -54,7 +56,27 @@ package enum ClusterMetrics {
             let kind = name.hasSuffix("_total") ? "counter" : "gauge"
             return "# HELP \(name) \(metric.help)\n# TYPE \(name) \(kind)\n\(lines.joined())"
         }
-        return heading + families.joined()
+        return heading + family(ofRejected: rejectedFiles) + families.joined()
+    }
+
+    private static func family(ofRejected files: [String]) -> String {
+        let name = "etcd_operator_spec_file_rejected"
+        let help = "Present while the operator rejects the spec file; always 1."
+        let lines = Set(files).sorted().map { "\(name){file=\"\(escaped($0))\"} 1\n" }
+        return "# HELP \(name) \(help)\n# TYPE \(name) gauge\n\(lines.joined())"
+    }
+
+    private static func escaped(_ label: String) -> String {
+        var text = ""
+        for scalar in label.unicodeScalars {
+            switch scalar {
+            case "\\": text += "\\\\"
+            case "\"": text += "\\\""
+            case "\n": text += "\\n"
+            default: text.unicodeScalars.append(scalar)
+            }
+        }
+        return text
     }
 
     private static let all = overview + backups + drills
@@ -66,7 +88,7 @@ package enum ClusterMetrics {
         Metric("members", "Number of members in the cluster record.") {
             one(Int64($0.status.replicas))
         },
-        Metric("ready_members", "Number of healthy members.") {
+        Metric("ready_members", "Number of healthy voting members.") {
             one(Int64($0.status.readyReplicas))
         },
         Metric("has_quorum", "Whether a majority of the voters is healthy (1) or not (0).") {

@@ -34,6 +34,7 @@ struct MetricsServer {
     let address: MetricsAddress
     let group: MultiThreadedEventLoopGroup
     let directory: StateDirectory
+    let report: @Sendable () -> OperatorReport
     let logger: Logger
     private let looks = Looks()
 
@@ -145,10 +146,16 @@ struct MetricsServer {
     }
 
     private func read() throws(OperatorError) -> String {
+        let current = report()
         let clusters = try directory.resources { name, error in
             logger.warning("cannot collect metrics for \(name)", metadata: ["error": "\(error)"])
         }
-        return ClusterMetrics.text(of: clusters, at: wallNow(), isManaged: true)
+        return ClusterMetrics.text(
+            of: clusters.map { current.updating($0) },
+            rejectedFiles: current.rejections.map { $0.file },
+            at: wallNow(),
+            isManaged: true
+        )
     }
 }
 

@@ -53,6 +53,8 @@ package struct SpecCatalog: Sendable {
     private var doubled: [ClusterName: String] = [:]
     /// Mistakes as they stand, one text each, in the order of the files.
     package private(set) var problems: [String] = []
+    /// The files that are not accepted: unreadable, invalid, or in conflict with another file.
+    package private(set) var rejections: [SpecRejection] = []
     /// True while some text has not settled, so that it should be looked at again soon.
     package private(set) var isSettling = false
 
@@ -100,6 +102,7 @@ package struct SpecCatalog: Sendable {
         self.unreadable = unreadable
         self.folders = folders
         closed = []
+        rejections = []
         isSettling = false
         for path in Set(candidates.keys).union(files.keys).sorted() where readings[path] == nil {
             if isOutOfReach(path) { continue }
@@ -112,6 +115,7 @@ package struct SpecCatalog: Sendable {
             switch reading {
             case .unreadable(let why):
                 broken.append("\(path): error: \(why)")
+                reject(path, because: "\(path): error: \(why)", isReadable: false)
                 closed.insert(path)
             case .content(let bytes, let age):
                 settle(path, bytes, age, now)
@@ -154,6 +158,7 @@ package struct SpecCatalog: Sendable {
         var claims: [ClusterName: [Declared]] = [:]
         for file in files.keys.sorted().compactMap({ files[$0] }) {
             problems += file.errors
+            if let error = file.errors.first { reject(file.path, because: error, isReadable: true) }
             for declaration in file.declarations {
                 let name = declaration.name
                 claims[name, default: []].append(
@@ -174,6 +179,7 @@ package struct SpecCatalog: Sendable {
                 let problem = "error: cluster \(name) is declared in \(paths); neither is used"
                 doubled[name] = problem
                 problems.append(problem)
+                rejectDuplicates(of: name, in: claimants.map(\.file), because: problem)
             }
         }
         for file in files.keys.sorted().compactMap({ files[$0] }) {
@@ -188,6 +194,52 @@ package struct SpecCatalog: Sendable {
             // Only an absence that was seen without a break counts.
             if !isKnown || !isSeenToBeAbsent(old) { vanishedAt[name] = now }
         }
+    }
+
+    /// Rejects a file for each cluster that it names now or declared before.
+    private mutating func reject(_ path: String, because error: String, isReadable: Bool) {
+        let known = declared.filter { $0.value.file == path }.map(\.key)
+        let names = Set(known).union(files[path]?.names ?? []).sorted()
+        var clusters: [ClusterName?] = names
+        if names.isEmpty { clusters = [nil] }
+        for cluster in clusters {
+            let rejection = SpecRejection(
+                file: path,
+                cluster: cluster,
+                error: error,
+                contents: texts.filter { isReadable && $0.key == path },
+                isInClusterStatus: isReadable && known.contains { $0 == cluster }
+            )
+            rejections.append(rejection)
+        }
+    }
+
+    private mutating func rejectDuplicates(
+        of name: ClusterName,
+        in paths: [String],
+        because error: String
+    ) {
+        for path in paths {
+            let rejection = SpecRejection(
+                file: path,
+                cluster: name,
+                error: error,
+                contents: texts.filter { paths.contains($0.key) },
+                isInClusterStatus: declared[name] != nil
+            )
+            rejections.append(rejection)
+        }
+    }
+
+    /// The rejection of a valid declaration that its cluster cannot apply.
+    func refusal(of refused: Declared, because error: String) -> SpecRejection {
+        SpecRejection(
+            file: refused.file,
+            cluster: refused.declaration.name,
+            error: error,
+            contents: texts.filter { $0.key == refused.file },
+            isInClusterStatus: true
+        )
     }
 
     /// A file that is broken, unsettled or out of reach may still mean to declare what it did.

@@ -12,6 +12,8 @@ package struct SpecFile: Hashable, Sendable {
     /// With file, line and column, one for each mistake.
     package let errors: [String]
     package let warnings: [String]
+    /// The clusters that the file names, including those in invalid documents.
+    let names: [ClusterName]
 
     /// Reads every document of a file. Relative paths in it start at its folder.
     package init(path: String, bytes: [UInt8]) {
@@ -21,6 +23,7 @@ package struct SpecFile: Hashable, Sendable {
         var backups: [EtcdBackup] = []
         var errors: [String] = []
         var warnings: [String] = []
+        var names: [ClusterName] = []
         do throws(YAMLError) {
             func read<Kind: Resource>(_ tree: FieldTree) -> Kind? {
                 let decoded = Kind.decode(tree, in: folder)
@@ -34,6 +37,9 @@ package struct SpecFile: Hashable, Sendable {
                     if let backup: EtcdBackup = read(tree) { backups.append(backup) }
                 } else if let cluster: EtcdCluster = read(tree) {
                     declarations.append(Declaration(cluster, text: tree, in: folder))
+                    names.append(cluster.name)
+                } else if let name = SpecFile.name(in: tree) {
+                    names.append(name)
                 }
             }
         } catch {
@@ -49,6 +55,18 @@ package struct SpecFile: Hashable, Sendable {
         self.backups = errors.isEmpty ? backups : []
         self.errors = errors
         self.warnings = warnings
+        self.names = names
+    }
+
+    /// The name in an invalid document, if it is safe to print.
+    private static func name(in tree: FieldTree) -> ClusterName? {
+        func label(_ key: String) -> String? {
+            guard case .string(let text)? = tree["metadata"]?[key]?.value else { return nil }
+            let isPlain = text.allSatisfy { $0.isLetter || $0.isNumber || $0 == "-" }
+            return isPlain && !text.isEmpty ? text : nil
+        }
+        let namespace = label("namespace") ?? ClusterName.defaultNamespace
+        return label("name").map { ClusterName(namespace: namespace, name: $0) }
     }
 
     /// With the defaults of this version.

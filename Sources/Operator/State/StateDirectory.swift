@@ -11,6 +11,8 @@ package import Storage
 ///     <root>/operator.sock                commands of the CLI
 ///     <root>/heartbeat                    written every ten seconds while an operator is at work
 ///     <root>/ballast                      bytes that are given back when the disk is full
+///     <root>/rejected.json                spec files that are currently rejected
+///     <root>/events.jsonl                 rejections that no cluster's events report
 ///     <root>/bin/<program>-<sha>/         pinned copies of member programs
 ///     <root>/clusters/<namespace>/<name>/ one ClusterDirectory
 ///     <root>/trash/<when>-<namespace>-<name>/   deleted clusters, whole
