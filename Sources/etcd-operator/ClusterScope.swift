@@ -33,6 +33,12 @@ struct ClusterScope: ParsableArguments {
         get throws { words.isEmpty ? nil : namespace.name(try ResourceKind.name(in: words)) }
     }
 
+    /// A spec file that names no cluster is in every scope but that of a single cluster.
+    func includes(fileOf cluster: ClusterName?) throws -> Bool {
+        guard let cluster else { return words.isEmpty }
+        return try contains(cluster)
+    }
+
     func contains(_ name: ClusterName) throws -> Bool {
         try one.map { $0 == name } ?? (allNamespaces || name.namespace == namespace.namespace)
     }

@@ -58,9 +58,17 @@ func untilInterrupted(
 /// Says once that no operator runs, and again when that changes: what is shown looks current.
 struct PresenceNote {
     private var last: OperatorPresence.State?
+    private var warnings: [String] = []
 
     mutating func tell(_ directory: StateDirectory) {
-        let presence = OperatorPresence(directory)
+        tell(OperatorPresence(directory), directory)
+    }
+
+    mutating func tell(_ presence: OperatorPresence, _ directory: StateDirectory) {
+        let current = presence.warnings
+        let new = current.filter { !warnings.contains($0) }
+        Terminal.standardError.write(new.joined())
+        warnings = current
         defer { last = presence.state }
         guard presence.state != last else { return }
         if presence.state != .working {

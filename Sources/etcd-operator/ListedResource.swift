@@ -6,11 +6,16 @@ protocol ListedResource: Resource, Printable {
     /// All of them, in the order of their names. What cannot be read is told, and hides no other.
     static func all(
         in directory: StateDirectory,
+        _ presence: OperatorPresence,
         telling trouble: (ClusterName, OperatorError) -> Void
     ) throws(OperatorError) -> [Self]
 
     /// One, or why it is not there, with the names that are near.
-    static func find(_ name: ClusterName, in directory: StateDirectory) throws -> Self
+    static func find(
+        _ name: ClusterName,
+        in directory: StateDirectory,
+        _ presence: OperatorPresence
+    ) throws -> Self
 
     /// How it is shown a last time when it is gone.
     var deleted: Self { get }
@@ -19,13 +24,18 @@ protocol ListedResource: Resource, Printable {
 extension EtcdCluster: ListedResource {
     static func all(
         in directory: StateDirectory,
+        _ presence: OperatorPresence,
         telling trouble: (ClusterName, OperatorError) -> Void
     ) throws(OperatorError) -> [EtcdCluster] {
-        try directory.currentResources(telling: trouble)
+        try directory.currentResources(presence, telling: trouble)
     }
 
-    static func find(_ name: ClusterName, in directory: StateDirectory) throws -> EtcdCluster {
-        try directory.resource(name)
+    static func find(
+        _ name: ClusterName,
+        in directory: StateDirectory,
+        _ presence: OperatorPresence
+    ) throws -> EtcdCluster {
+        try directory.resource(name, presence)
     }
 
     var deleted: EtcdCluster {
@@ -38,6 +48,7 @@ extension EtcdCluster: ListedResource {
 extension EtcdBackup: ListedResource {
     static func all(
         in directory: StateDirectory,
+        _ presence: OperatorPresence,
         telling trouble: (ClusterName, OperatorError) -> Void
     ) throws(OperatorError) -> [EtcdBackup] {
         var found: [EtcdBackup] = []
@@ -54,8 +65,12 @@ extension EtcdBackup: ListedResource {
             .filter { names.insert($0.metadata.clusterName).inserted }
     }
 
-    static func find(_ name: ClusterName, in directory: StateDirectory) throws -> EtcdBackup {
-        let all = try all(in: directory) { CommandFailure($1).tell(about: $0) }
+    static func find(
+        _ name: ClusterName,
+        in directory: StateDirectory,
+        _ presence: OperatorPresence
+    ) throws -> EtcdBackup {
+        let all = try all(in: directory, presence) { CommandFailure($1).tell(about: $0) }
         if let found = all.first(where: { $0.metadata.clusterName == name }) { return found }
         let near = Suggestion.nearest(to: name.name, among: all.map(\.metadata.name))
         throw CommandFailure(

@@ -52,18 +52,23 @@ extension StateDirectory {
     }
 
     /// One cluster, or why it is not there, with the names that are near.
-    func resource(_ name: ClusterName) throws -> EtcdCluster {
+    func resource(_ name: ClusterName, _ presence: OperatorPresence? = nil) throws -> EtcdCluster {
         if let found = try cluster(name).resource() {
-            return OperatorPresence(self).correct(found)
+            return (presence ?? OperatorPresence(self)).correct(found)
         }
+        let rejections = (presence ?? OperatorPresence(self, asking: true)).rejections
         let all = try clusters()
         var remedy = "run `etcd-operator get etcdclusters` to list clusters"
         let siblings = all.filter { $0.namespace == name.namespace }.map(\.name)
-        if let near = Suggestion.nearest(to: name.name, among: siblings) {
+        if let rejection = rejections.first(where: { $0.cluster == name }) {
+            remedy = "its spec file was rejected: \(rejection.message)"
+        } else if let near = Suggestion.nearest(to: name.name, among: siblings) {
             remedy = "did you mean \"\(near)\"?"
         } else if let elsewhere = all.first(where: { $0.name == name.name }) {
             remedy =
                 "it exists in namespace \(elsewhere.namespace): add -n \(elsewhere.namespace)"
+        } else if let unnamed = rejections.first(where: { $0.cluster == nil }) {
+            remedy = "it may be in a spec file that was rejected: \(unnamed.message)"
         }
         throw CommandFailure(
             .notFound,
@@ -73,16 +78,17 @@ extension StateDirectory {
     }
 
     /// Every cluster. Why one cannot be read goes to the standard error.
-    func resources() throws(OperatorError) -> [EtcdCluster] {
-        try currentResources { CommandFailure($1).tell(about: $0) }
+    func resources(_ presence: OperatorPresence? = nil) throws(OperatorError) -> [EtcdCluster] {
+        let current = presence ?? OperatorPresence(self, asking: true)
+        return try currentResources(current) { CommandFailure($1).tell(about: $0) }
     }
 
     /// The same, as they are by now.
     func currentResources(
+        _ presence: OperatorPresence,
         telling trouble: (ClusterName, OperatorError) -> Void
     ) throws(OperatorError) -> [EtcdCluster] {
-        let presence = OperatorPresence(self)
-        return try resources(telling: trouble).map(presence.correct)
+        try resources(telling: trouble).map(presence.correct)
     }
 
     /// The folders in which something changes when a cluster comes, goes or has news.

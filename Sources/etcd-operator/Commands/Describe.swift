@@ -38,20 +38,21 @@ struct Describe: ParsableCommand {
         let directory = try state.open()
         try resource.check(in: directory, namespace)
         try checkKind()
+        let watcher = OperatorPresence(directory, asking: true)
         let clusters =
             if let wanted = resource.wanted {
-                [try directory.resource(namespace.name(wanted))]
+                [try directory.resource(namespace.name(wanted), watcher)]
             } else {
-                try directory.resources().filter {
+                try directory.resources(watcher).filter {
                     $0.metadata.namespace == namespace.namespace
                 }
             }
+        defer { watcher.warn(directory) }
         if clusters.isEmpty {
             let place = "namespace \(namespace.namespace) of \(directory.root)"
             Terminal.standardError.write("No clusters in \(place)\n")
             return
         }
-        let watcher = OperatorPresence(directory)
         let width = Terminal.standardOutput.columns
         let descriptions = try clusters.map { cluster in
             let events = try directory.cluster(cluster.name).events()

@@ -7,10 +7,10 @@ struct Diff: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show where clusters differ from their specs.",
         discussion: """
-            Lists spec edits that have not been accepted, members that are missing, surplus or \
-            unhealthy, and member flags that differ from the desired configuration. Prints no \
-            table if there are no differences. Does not need a running operator. Use `plan` to see \
-            what the operator will do next.
+            Lists rejected spec files, edits that have not been accepted, members that are \
+            missing, surplus or unhealthy, and member flags that differ from the desired \
+            configuration. Prints no table if there are no differences. Does not need a running \
+            operator. Use `plan` to see what the operator will do next.
 
             EXAMPLES
               # Compare a cluster with its spec
@@ -31,12 +31,17 @@ struct Diff: ParsableCommand {
 
     func run() throws {
         let directory = try state.open()
+        let presence = OperatorPresence(directory, asking: true)
         let names =
-            try scope.one.map { [try directory.resource($0).name] }
+            try scope.one.map { [try directory.resource($0, presence).name] }
             ?? directory.clusters().filter(scope.contains)
-        let presence = OperatorPresence(directory)
-        let rows = try names.flatMap { name in
+        var rows = try names.flatMap { name in
             try directory.cluster(name).discrepancies(presence).map { DiscrepancyRow(name, $0) }
+        }
+        for rejection in presence.rejections {
+            guard try scope.includes(fileOf: rejection.cluster) else { continue }
+            let row = DiscrepancyRow(rejection)
+            if !rows.contains(where: { $0.repeats(row) }) { rows.append(row) }
         }
         if output.format.isTable { Terminal.standardError.write(presence.note(directory)) }
         if rows.isEmpty, output.format.isTable { return }
@@ -63,44 +68,44 @@ extension ClusterDirectory {
     }
 }
 
-private struct DiscrepancyRow: Printable {
-    private let cluster: ClusterName
-    private let discrepancy: Discrepancy
+private struct DiscrepancyRow: Printable, Codable {
+    /// Empty, like the namespace, for a rejected file that names no cluster.
+    private let cluster: String
+    let namespace: String
+    private let subject: String
+    private let what: String
+    private let wanted: String
+    private let found: String
 
-    init(_ cluster: ClusterName, _ discrepancy: Discrepancy) {
-        self.cluster = cluster
-        self.discrepancy = discrepancy
+    init(_ name: ClusterName, _ discrepancy: Discrepancy) {
+        cluster = name.name
+        namespace = name.namespace
+        subject = discrepancy.subject
+        what = discrepancy.what
+        wanted = discrepancy.wanted
+        found = discrepancy.found
+    }
+
+    init(_ rejection: SpecRejection) {
+        cluster = rejection.cluster?.name ?? ""
+        namespace = rejection.cluster?.namespace ?? ""
+        subject = rejection.cluster?.name ?? rejection.file
+        what = "file"
+        wanted = rejection.message
+        found = "rejected"
+    }
+
+    /// A rejection quotes only the first line of the error.
+    func repeats(_ rejected: DiscrepancyRow) -> Bool {
+        cluster == rejected.cluster && namespace == rejected.namespace
+            && wanted.hasPrefix(rejected.wanted)
     }
 
     static func headings(wide: Bool) -> [String] { ["NAME", "WHAT", "WANTED", "FOUND"] }
 
-    func cells(wide: Bool) -> [String] {
-        [discrepancy.subject, discrepancy.what, discrepancy.wanted, discrepancy.found]
-    }
+    func cells(wide: Bool) -> [String] { [subject, what, wanted, found] }
 
-    var namespace: String { cluster.namespace }
+    var reference: String { cluster.isEmpty ? subject : "etcdcluster/\(cluster)" }
 
-    var reference: String { "etcdcluster/\(cluster.name)" }
-
-    private struct Document: Codable {
-        let cluster: String
-        let namespace: String
-        let subject: String
-        let what: String
-        let wanted: String
-        let found: String
-    }
-
-    var tree: FieldTree {
-        FieldTree(
-            encoding: Document(
-                cluster: cluster.name,
-                namespace: cluster.namespace,
-                subject: discrepancy.subject,
-                what: discrepancy.what,
-                wanted: discrepancy.wanted,
-                found: discrepancy.found
-            )
-        )
-    }
+    var tree: FieldTree { FieldTree(encoding: self) }
 }

@@ -41,9 +41,11 @@ struct Events: AsyncParsableCommand {
         let start = try since.start
         if let name = try scope.one { _ = try directory.resource(name) }
         guard !watching.watch else { return try await watch(directory, from: start) }
-        let events = sorted(
-            try names(in: directory).flatMap { try directory.cluster($0).events() }
-        ).filter { isWanted($0, start) }
+        var all = try names(in: directory).flatMap { try directory.cluster($0).events() }
+        all += try inScope(directory.specEvents())
+        let events = sorted(all).filter { isWanted($0, start) }
+        let warnings = OperatorPresence(directory, asking: true).warnings
+        defer { Terminal.standardError.write(warnings.joined()) }
         if events.isEmpty, output.format.isTable {
             Terminal.standardError.write("No matching events in \(directory.root)\n")
             return
@@ -54,13 +56,15 @@ struct Events: AsyncParsableCommand {
     private func watch(_ directory: StateDirectory, from start: Timestamp?) async throws {
         let changes = try StateWatch()
         var followers: [ClusterName: LineFollower<Event>] = [:]
+        var specEvents = directory.followSpecEvents()
         var stream = PrintStream<Event>(output.format)
         var presence = PresenceNote()
         var isFirst = true
         try await untilInterrupted(changes) {
             // What cannot be named was refused before.
             changes.add(try directory.watchedFolders { (try? scope.contains($0)) ?? false })
-            var new: [Event] = []
+            let unscoped = try specEvents.next()
+            var new = try inScope(unscoped)
             let names = try names(in: directory)
             for name in names {
                 var follower = followers[name] ?? directory.cluster(name).followEvents()
@@ -79,6 +83,14 @@ struct Events: AsyncParsableCommand {
 
     private func isWanted(_ event: Event, _ start: Timestamp?) -> Bool {
         types.kinds.contains(event.type) && start.map { event.time >= $0 } ?? true
+    }
+
+    private func inScope(_ specEvents: [Event]) throws -> [Event] {
+        try specEvents.filter { event in
+            let parts = event.cluster.split(separator: "/").map { String($0) }
+            let name = parts.count == 2 ? ClusterName(namespace: parts[0], name: parts[1]) : nil
+            return try scope.includes(fileOf: name)
+        }
     }
 
     private func names(in directory: StateDirectory) throws -> [ClusterName] {

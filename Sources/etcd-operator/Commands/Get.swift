@@ -10,6 +10,8 @@ struct Get: AsyncParsableCommand {
             lists only the EtcdBackup resources declared in spec files; `etcd-operator backup \
             list` lists all backups in the backup store.
 
+            Warnings about rejected spec files and stale statuses go to standard error.
+
             With --watch, a row is printed again whenever it changes; with -o json or -o yaml, the \
             whole resource is. A deleted cluster is printed one last time with the phase Deleted. \
             Very brief states may be missed; `events` and `journal` keep the history.
@@ -59,30 +61,38 @@ struct Get: AsyncParsableCommand {
     private func show<Kind: ListedResource>(_ kind: Kind.Type) async throws {
         let directory = try state.open()
         if watching.watch || watchOnly { return try await watch(kind, directory) }
+        let presence = OperatorPresence(directory, asking: true)
         if let name = resource.wanted {
-            let found = try Kind.find(namespace.name(name), in: directory)
+            let found = try Kind.find(namespace.name(name), in: directory, presence)
             Terminal.standardOutput.write(output.format.text(of: [found], asList: false))
-            tellAge(of: directory)
+            presence.warn(directory)
             return
         }
-        let found = try Kind.all(in: directory) { name, error in
+        let found = try Kind.all(in: directory, presence) { name, error in
             CommandFailure(error).tell(about: name)
         }.filter(isWanted)
-        if found.isEmpty, output.format.isTable { return tellNone(kind, in: directory) }
+        if found.isEmpty, output.format.isTable {
+            tellNone(kind, in: directory)
+            Terminal.standardError.write(presence.warnings.joined())
+            return
+        }
         let text = output.format.text(of: found, asList: true, namespaces: allNamespaces)
         Terminal.standardOutput.write(text)
-        tellAge(of: directory)
+        presence.warn(directory)
     }
 
     private func watch<Kind: ListedResource>(
         _ kind: Kind.Type,
         _ directory: StateDirectory
     ) async throws {
-        if let name = resource.wanted { _ = try Kind.find(namespace.name(name), in: directory) }
+        if let name = resource.wanted {
+            let presence = OperatorPresence(directory, asking: true)
+            _ = try Kind.find(namespace.name(name), in: directory, presence)
+        }
         let changes = try StateWatch()
         var news = News<Kind>(output.format)
         var stream = PrintStream<Kind>(output.format, namespaces: allNamespaces)
-        var presence = PresenceNote()
+        var note = PresenceNote()
         var troubles: Set<String> = []
         var isFirst = true
         try await untilInterrupted(changes) {
@@ -92,15 +102,14 @@ struct Get: AsyncParsableCommand {
                     kind == EtcdCluster.self ? isWanted(name) : true
                 }
             )
-            let found = try Kind.all(in: directory) { name, error in
+            let presence = OperatorPresence(directory, asking: true)
+            let found = try Kind.all(in: directory, presence) { name, error in
                 // As long as it lasts, once is enough.
                 let failure = CommandFailure(error)
                 if troubles.insert("\(name): \(failure)").inserted { failure.tell(about: name) }
             }.filter(isWanted)
-            if output.format.isTable {
-                if isFirst, found.isEmpty { tellNone(kind, in: directory) }
-                presence.tell(directory)
-            }
+            if output.format.isTable, isFirst, found.isEmpty { tellNone(kind, in: directory) }
+            note.tell(presence, directory)
             let changed = news.take(found)
             defer { isFirst = false }
             if isFirst, watchOnly { return true }
@@ -123,12 +132,6 @@ struct Get: AsyncParsableCommand {
         let others = (try? directory.clusters())?.count ?? 0
         let hint = allNamespaces || others == 0 ? "" : "; use -A to list all namespaces"
         Terminal.standardError.write("\(what) in \(place)\(directory.root)\(hint)\n")
-    }
-
-    /// A table looks current, so it must say when it may not be.
-    private func tellAge(of directory: StateDirectory) {
-        guard output.format.isTable else { return }
-        Terminal.standardError.write(OperatorPresence(directory).note(directory))
     }
 }
 

@@ -23,10 +23,14 @@ struct Metrics: ParsableCommand {
 
     func run() throws {
         let directory = try state.open()
-        let isManaged = OperatorPresence(directory).state == .working
-        Terminal.standardOutput.write(
-            ClusterMetrics.text(of: try directory.resources(), at: wallNow(), isManaged: isManaged)
+        let presence = OperatorPresence(directory, asking: true)
+        let text = ClusterMetrics.text(
+            of: try directory.resources(presence),
+            rejectedFiles: presence.rejections.map { $0.file },
+            at: wallNow(),
+            isManaged: presence.state == .working
         )
+        Terminal.standardOutput.write(text)
     }
 }
 

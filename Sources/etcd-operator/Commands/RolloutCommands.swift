@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Operator
 import Planning
+import Storage
 
 struct RolloutCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -47,10 +48,10 @@ struct RolloutStatus: AsyncParsableCommand {
         commandName: "status",
         abstract: "Wait until a cluster's spec is rolled out.",
         discussion: """
-            Prints progress while waiting. Exits with 0 when all members are healthy and run the \
-            configuration in the spec file. Exits with 1 if the edit is refused, the rollout has \
-            halted, the cluster is down, or the wait times out or is interrupted. A timeout does \
-            not stop the rollout.
+            Prints progress while waiting. Exits with 0 when the latest edit of the spec file, \
+            including a restore, is complete and all members are healthy voters. Exits with 1 if \
+            the edit is rejected, the rollout has halted, the restore has failed, the cluster is \
+            down, or the wait times out or is interrupted. A timeout does not stop the rollout.
 
             EXAMPLES
               # Wait for the rollout to complete
@@ -85,19 +86,20 @@ struct RolloutStatus: AsyncParsableCommand {
         _ = try directory.resource(name)
         let deadline = try limit.map { ContinuousClock.now + $0 }
         let changes = try StateWatch()
-        var presence = PresenceNote()
+        var note = PresenceNote()
         var told = ""
         var isDone = false
         try await untilInterrupted(changes, deadline: deadline) {
             changes.add([directory.cluster(name).path])
-            presence.tell(directory)
-            switch try await Progress(of: name, in: directory) {
-            case .done(let generation):
+            let presence = OperatorPresence(directory, asking: true)
+            note.tell(presence, directory)
+            switch try await progress(of: name, in: directory, presence) {
+            case .complete(let generation):
                 print("\(name.argument) is rolled out: generation \(generation)")
                 isDone = true
                 return false
-            case .halted(let why): throw CommandFailure(.failed, "\(name.argument): \(why)")
-            case .underWay(let what):
+            case .failed(let why): throw CommandFailure(.failed, "\(name.argument): \(why)")
+            case .waiting(let what):
                 if what != told { print(what) }
                 told = what
             }
@@ -111,54 +113,48 @@ struct RolloutStatus: AsyncParsableCommand {
         }
         if !isDone { throw ExitCode(CommandFailure.Code.failed.rawValue) }
     }
-}
 
-/// How far a cluster is on its way to its spec.
-private enum Progress {
-    case done(generation: Int64)
-    /// It goes no further before somebody changes something.
-    case halted(String)
-    case underWay(String)
-
-    init(of name: ClusterName, in directory: StateDirectory) async throws {
+    /// The status counts only once the operator has accepted the spec file as it is now.
+    private func progress(
+        of name: ClusterName,
+        in directory: StateDirectory,
+        _ presence: OperatorPresence
+    ) async throws -> RolloutProgress {
+        if let rejection = presence.rejections.first(where: { $0.cluster == name }) {
+            return .failed("spec rejected: \(rejection.message)")
+        }
         let cluster = directory.cluster(name)
-        guard let record = try cluster.record(), let status = try cluster.status() else {
-            self = .underWay("waiting for the operator to create the cluster")
-            return
+        guard let record = try cluster.record(), let stored = try cluster.resource(),
+            let status = presence.current(stored).status
+        else { return .waiting("waiting for the operator to create the cluster") }
+        let file = try specFile(at: record.source, in: directory)
+        if let problem = try await refusal(of: file, record, directory) {
+            // The file may be half written, so only the operator's verdict is final.
+            guard let ready = status.condition(.ready), ready.reason == "SpecRejected" else {
+                return .waiting(problem)
+            }
+            return .failed(ready.message)
         }
-        let presence = OperatorPresence(directory)
-        let ready = status.condition(.ready)
-        let reason = ready.flatMap { $0.status == .true ? nil : $0.reason }
-        let message = ready?.message ?? status.phase
-        // The operator takes a moment to notice an edit, and what it has said before is no answer.
-        let text = try? SpecSource(path: record.source).read()
-        let file = text.map { SpecFile(path: record.source, bytes: $0) }
-        if let refusal = try await Progress.refusal(of: file, record, directory) {
-            self = reason == "SpecRejected" ? .halted(message) : .underWay(refusal)
-        } else if file?.cluster(for: record) ?? record.accepted != record.accepted {
-            self = .underWay("waiting for the operator to read \(record.source)")
-        } else if status.observedGeneration < record.accepted.metadata.generation {
-            self = .underWay("waiting for the operator to reconcile the cluster")
-        } else if reason == "RolloutHalted" {
-            self = .halted(message)
-        } else if status.phase == Planning.Plan.Phase.stopped.rawValue {
-            self = .halted("the cluster is down; start it with `etcd-operator up \(name.argument)`")
-        } else if status.phase == Planning.Plan.Phase.hibernated.rawValue {
-            self = .done(generation: status.observedGeneration)
-        } else if presence.state != .working
-            || !status.members.compactMap(\.processID).allSatisfy(processExists)
-        {
-            // What was true at the last look may not be any more.
-            self = .underWay("waiting for the operator to reconcile the cluster")
-        } else if ready?.status == .true {
-            self = .done(generation: status.observedGeneration)
+        let isRead: Bool
+        if let declared = file?.cluster(for: record) {
+            isRead = declared == record.accepted
         } else {
-            self = .underWay(message)
+            // The declaration was removed, or has moved to a file that is yet to be read.
+            isRead = status.condition(.specMissing)?.status != .false
         }
+        guard isRead else { return .waiting("waiting for the operator to read \(record.source)") }
+        let areRunning = status.members.compactMap(\.processID).allSatisfy(processExists)
+        return RolloutProgress(record, status, isCurrent: presence.state == .working && areRunning)
     }
 
-    /// Why the present text of the file would change nothing; nil where it would.
-    private static func refusal(
+    /// Nil if the file is gone. An unreadable file is an error: it may hold a pending edit.
+    private func specFile(at path: String, in directory: StateDirectory) throws -> SpecFile? {
+        guard try directory.disk.status(path) != nil else { return nil }
+        return SpecFile(path: path, bytes: try SpecSource(path: path).read())
+    }
+
+    /// Why the operator would reject the file as it is now; nil if it would accept it.
+    private func refusal(
         of file: SpecFile?,
         _ record: ClusterRecord,
         _ directory: StateDirectory
