@@ -258,12 +258,11 @@ package func hasLeftOverSnapshot(_ seen: Observation) -> Bool {
 private func isAutomatic(_ id: String) -> Bool { id == formerLife || id.hasPrefix(dataLoss) }
 
 /// What is done before a restore begins.
-func preparation(of wanted: ClusterSpec.Restore, in record: ClusterRecord) -> String {
+func preparation(of wanted: ClusterSpec.Restore) -> String {
     if wanted.id == formerLife {
         return "checking the backup store for backups of an earlier cluster with this name"
     }
     return "fetching the backup"
-        + (record.phase == .bootstrapped ? "; the members keep running" : "")
 }
 
 extension Observation {
@@ -280,14 +279,13 @@ extension Observation {
 
     /// What the status says of restores; nil where there was none.
     var restoreStatus: RestoreStatus? {
-        guard case .read(let record) = record else { return nil }
         if let wanted = wantedRestore(self) {
             let known = prepared?.answers(wanted) == true ? prepared : nil
             let failure = known?.failure
             return RestoreStatus(
                 id: wanted.id,
                 phase: failure == nil || fetching != nil ? .preparing : .failed,
-                message: fetching ?? failure ?? preparation(of: wanted, in: record),
+                message: fetching ?? failure ?? preparation(of: wanted),
                 time: known?.tried ?? now.wall
             )
         }

@@ -315,7 +315,8 @@ import Testing
         await stage.pass(2)
         #expect(try stage.cluster.record()?.members.count == 2)
         let (normal, warnings) = try stage.events()
-        #expect(warnings.isEmpty && normal.contains("StartRefused"))
+        #expect(warnings.isEmpty && normal.contains("MemberStopped"))
+        #expect(!normal.contains("StartRefused"))
         #expect(normal.last == "Scaled")
         #expect(try stage.cluster.status()?.phase == "Running")
     }

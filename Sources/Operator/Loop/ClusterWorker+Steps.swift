@@ -15,7 +15,7 @@ extension ClusterWorker {
         var waiting: String?
         for step in plan.steps {
             let reason = plan.reason(for: step)
-            let isFirst = step.startsFirst(of: record)
+            let isFirst = step.startsFirst(of: record, seed: unstartedSeed)
             if !step.isRestart { observer.outdate() }
             var known: ClusterRecord? = if case .read(let record) = record { record } else { nil }
             if let full = observer.fleet.takePlace(for: step, of: name) { return full }
@@ -76,6 +76,10 @@ extension ClusterWorker {
         case .done: break
         }
         if case .start(let member, _) = step, !isFirst { observer.countRestart(member) }
+        if case .start = step { unstartedSeed = nil }
+        if step == .retireOld, case .read(let known) = record {
+            unstartedSeed = known.members.first?.name
+        }
         if case .restart(let member) = step { observer.noteRestart(member) }
         if step.isMutation {
             reporter.journal(step, reason, change, result: "done")
@@ -148,9 +152,9 @@ extension Step {
     }
 
     /// It starts a member that has never run.
-    fileprivate func startsFirst(of record: RecordState) -> Bool {
+    fileprivate func startsFirst(of record: RecordState, seed: String?) -> Bool {
         guard case .start(let name, _) = self, case .read(let known) = record else { return false }
-        return known.member(name)?.launched == false
+        return name == seed || known.member(name)?.launched == false
     }
 
     /// It rewrites or reads whole databases, and the member may answer nobody meanwhile.

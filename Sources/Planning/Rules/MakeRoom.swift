@@ -21,7 +21,7 @@ func makeRoom(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     let quota = record.applied.spec.storage.quota
     let limit = Double(quota.bytes) * enough
     if record.rollout == nil, electorate.isWhole, seen.isFarBelow(limit) {
-        return .act([.disarm(alarms)], because: "the quota has been raised", .recovering)
+        return .act([.disarm(alarms)], because: "every member is well below its quota", .recovering)
     }
     guard seen.spaceWork.compaction != nil else {
         return .act([.compact], because: "the database is over its quota (NOSPACE)", .recovering)

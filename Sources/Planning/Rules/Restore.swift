@@ -32,7 +32,7 @@ func beginRestore(
     _ findings: inout Findings
 ) -> Plan? {
     guard let prepared = seen.fetched(for: wanted) else {
-        findings.note(.underway, "RestorePreparing", preparation(of: wanted, in: record))
+        findings.note(.underway, "RestorePreparing", preparation(of: wanted))
         return nil
     }
     if let failure = prepared.failure {

@@ -173,6 +173,8 @@ struct BackupCreate: AsyncParsableCommand {
         order.request = request
         order.seizes = takeOver
         let backup = try await job.run(order)
+        // Without a response, the status shows the backup after the next periodic reconcile.
+        if !scheduled { _ = directory.requestReport(afterReconciling: name) }
         line.end()
         for warning in directory.cluster(name).backups.warnings {
             let label = Terminal.standardError.paint("warning:", .yellow)

@@ -140,7 +140,9 @@ struct Plan: AsyncParsableCommand {
         let clusters: [EtcdCluster]
         if let name = try scope.one {
             let found = orNone ? try directory.cluster(name).resource() : nil
-            clusters = orNone ? found.map { [$0] } ?? [] : [try directory.resource(name)]
+            let presence = OperatorPresence(directory, asking: true)
+            let known = found.map { [presence.current($0)] } ?? []
+            clusters = orNone ? known : [try directory.resource(name, presence)]
         } else {
             clusters = try directory.resources().filter { try scope.contains($0.name) }
         }
