@@ -1,8 +1,9 @@
 extension EtcdCluster {
     /// What must hold between fields, and what is worth a warning.
-    static let rules: [SpecRule<EtcdCluster>] =
-        engineRules + authRules + timingRules + backupRules + restoreRules + targetRules
-        + advice
+    static let rules: [SpecRule<EtcdCluster>] = [
+        engineRules, authRules, timingRules, backupRules, restoreRules, targetRules, advice,
+        ignoredFieldRules,
+    ].flatMap(\.self)
 
     private static let engineRules: [SpecRule<EtcdCluster>] = [
         .error(
