@@ -8,8 +8,9 @@ struct Validate: AsyncParsableCommand {
         abstract: "Check spec files without applying them.",
         discussion: """
             Applies the same checks as `run` and reports every error with its file, line and \
-            column. For a cluster that already exists in the state directory, also reports edits \
-            that would be refused. Use `plan -f` to preview an allowed edit.
+            column. Warns about fields that have no effect with the rest of the spec. For a \
+            cluster that already exists in the state directory, also reports edits that would be \
+            refused. Use `plan -f` to preview an allowed edit.
 
             Exits with 0 if all files are valid, 1 if any is invalid, and 3 if a file does not \
             exist.
@@ -32,8 +33,7 @@ struct Validate: AsyncParsableCommand {
     @OptionGroup var state: StateOptions
 
     func run() async throws {
-        // Most often there is none where files are checked, such as in CI.
-        let preview = try? Preview(state.open())
+        let preview = openPreview()
         var verdict = Verdict()
         for path in paths {
             // One that is not there does not keep the others from being checked.
@@ -46,9 +46,23 @@ struct Validate: AsyncParsableCommand {
                 verdict.add(failure)
             }
         }
+        verdict.checkBackupRequests()
         Terminal.standardOutput.write(verdict.summary + "\n")
         if let code = verdict.code {
             throw CommandFailure(code, "validation failed; fix the errors above")
+        }
+    }
+
+    /// Files are often checked without a state directory, such as in CI, so only one that was named
+    /// with `--state-dir` is worth a warning.
+    private func openPreview() -> Preview? {
+        do throws(OperatorError) {
+            return try Preview(state.open())
+        } catch {
+            guard state.stateDir != nil else { return nil }
+            let text = "warning: cannot check against existing clusters: \(error)\n"
+            Terminal.standardError.write(text)
+            return nil
         }
     }
 
@@ -68,6 +82,8 @@ struct Validate: AsyncParsableCommand {
 private struct Verdict {
     private var files: Set<String> = []
     private var declaredIn: [ClusterName: String] = [:]
+    private var clusters: [EtcdCluster] = []
+    private var requests: [(path: String, backup: EtcdBackup)] = []
     private var errors = 0
     private var warnings = 0
     /// Nil while all is valid.
@@ -86,6 +102,8 @@ private struct Verdict {
         (file.errors + refusals).forEach { fail($0) }
         file.warnings.forEach { report($0) }
         warnings += file.warnings.count
+        clusters += file.clusters
+        for backup in file.backups { requests.append((path: file.path, backup: backup)) }
         for cluster in file.clusters {
             if let other = declaredIn[cluster.name] {
                 fail("\(file.path): error: cluster \(cluster.name) is also declared in \(other)")
@@ -98,6 +116,17 @@ private struct Verdict {
         let names = (file.clusters.map(\.name.description) + backups).joined(separator: ", ")
         let what = names.isEmpty ? "declares nothing" : names
         Terminal.standardOutput.write("\(file.path): ok, \(what)\n")
+    }
+
+    /// Call after the last file, because a request and its cluster may be in different files.
+    mutating func checkBackupRequests() {
+        for (path, backup) in requests {
+            for cluster in clusters {
+                guard let problem = backup.warning(given: cluster) else { continue }
+                report(problem.described(in: path))
+                warnings += 1
+            }
+        }
     }
 
     mutating func add(_ failure: CommandFailure) {
