@@ -86,7 +86,8 @@ extension EtcdCluster {
         TransitionRule(
             "spec.engine",
             "if the change skips an etcd minor version, downgrades to an earlier minor version, or "
-                + "upgrades to 3.6 while a member is older than 3.5.26"
+                + "upgrades to 3.6 while a member is older than 3.5.26, or to 3.7 while one is "
+                + "older than 3.6.11"
         ) { transition in
             guard case .version(let version)? = transition.program else { return nil }
             let isEmbedded = if case .embedded = transition.new.engine { true } else { false }
@@ -134,8 +135,13 @@ extension ClusterSpec {
 /// has left, and never back; members of the next minor version may join, and no others (etcd's
 /// upgrade guides; safety rule 21).
 enum VersionTable {
-    /// Before that a member that was a learner once may be taken for one again by 3.6.
-    private static let leastBefore36 = EtcdVersion(3, 5, 26)
+    /// The release that every member must have reached before an upgrade to a minor version.
+    private static let prerequisites: [String: EtcdVersion] = [
+        // With older data, 3.6 may treat a promoted member as a learner again.
+        "3.6": EtcdVersion(3, 5, 26),
+        // Required by etcd's upgrade guide for 3.7.
+        "3.7": EtcdVersion(3, 6, 11),
+    ]
     /// What `etcd-member` speaks with.
     private static let leastPeer = EtcdVersion(3, 5)
 
@@ -159,9 +165,9 @@ enum VersionTable {
             return "cannot upgrade from etcd \(oldest.line) to \(new.line): minor versions cannot "
                 + "be skipped; upgrade to \(oldest.major).\(oldest.minor + 1) first"
         }
-        if new.line == "3.6", let old = running.first(where: { $0 < leastBefore36 }) {
-            return "cannot upgrade to etcd 3.6 while a member runs \(old); upgrade to "
-                + "\(leastBefore36) or a later 3.5 release first"
+        if let required = prerequisites[new.line], oldest < required {
+            return "cannot upgrade to etcd \(new.line) while a member runs \(oldest); upgrade to "
+                + "\(required) or a later \(required.line) release first"
         }
         return nil
     }
