@@ -22,7 +22,7 @@ spec:
       max-txn-ops: "256" # additional member flags, without the leading dashes
   network:
     address: 127.0.0.1
-    basePort: 23790 # first of 20 ports, two per member; 0 picks a free block and keeps it
+    basePort: 24120 # first of 20 ports, two per member; 0 picks a free block and keeps it
   healing:
     unhealthyAfter: 30s
   maintenance:

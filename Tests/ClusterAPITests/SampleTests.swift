@@ -35,6 +35,8 @@ import YAML
         #expect(names.count == clusters.count)
         let ports: [Int] = clusters.map { $0.spec.network.basePort }
         let fixed = ports.filter { $0 != 0 }.sorted()
+        // Automatic blocks start at 23790; leave the first ten to clusters without a basePort.
+        #expect(fixed.allSatisfy { $0 >= 23_990 }, "\(fixed)")
         for (lower, upper) in zip(fixed, fixed.dropFirst()) {
             let distance = upper - lower
             #expect(distance >= 20, "\(lower) and \(upper)")
