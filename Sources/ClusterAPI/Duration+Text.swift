@@ -61,6 +61,15 @@ extension Duration {
         return parts.isEmpty ? "0s" : parts
     }
 
+    /// A measured duration for messages: `408ms`, `1.5s`, `2m5s`. It is rounded up, so that a
+    /// duration above a limit never prints as equal to it.
+    package var approximateText: String {
+        if self < .seconds(1) { return Duration.milliseconds(milliseconds).text }
+        let tenths = (milliseconds + 99) / 100
+        if tenths < 600, tenths % 10 != 0 { return "\(tenths / 10).\(tenths % 10)s" }
+        return Duration.seconds((tenths + 9) / 10).text
+    }
+
     /// Whole milliseconds, rounded towards zero.
     package var milliseconds: Int64 {
         let (seconds, attoseconds) = components

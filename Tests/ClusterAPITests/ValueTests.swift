@@ -5,6 +5,16 @@ import Testing
 @Suite struct ValueTests {
     @Test(
         arguments: [
+            (0, "0s"), (408, "408ms"), (1000, "1s"), (1408, "1.5s"), (1950, "2s"), (59_950, "1m"),
+            (124_200, "2m5s"),
+        ] as [(Int, String)]
+    )
+    func `a measured duration is rounded up for messages`(milliseconds: Int, text: String) {
+        #expect(Duration.milliseconds(milliseconds).approximateText == text)
+    }
+
+    @Test(
+        arguments: [
             ("0", 0, "0"), ("1", 1, "1"), ("1000", 1000, "1k"), ("1024", 1024, "1Ki"),
             ("8Gi", 8 << 30, "8Gi"), ("1.5Mi", 1_572_864, "1.5Mi"), ("1536Ki", 1_572_864, "1.5Mi"),
             ("500M", 500_000_000, "500M"), ("1e9", 1_000_000_000, "1G"), ("2E3", 2000, "2k"),
