@@ -73,6 +73,9 @@ struct Changes: ParsableArguments {
         }
         for name in bug {
             if let mistake = OperatorMistake(rawValue: name) {
+                guard overrides.mistake == nil || overrides.mistake == mistake else {
+                    throw ValidationError("only one operator bug can be injected; pass one --bug")
+                }
                 overrides.mistake = mistake
                 continue
             }
@@ -81,6 +84,7 @@ struct Changes: ParsableArguments {
             }
             overrides.bugs.insert(planted.bug)
         }
+        if let problem = overrides.problem { throw ValidationError(problem) }
         return overrides
     }
 }

@@ -31,8 +31,8 @@ struct Simulate: ParsableCommand {
     @Option(help: "Number of seeds to run. (default: 100, or as many as --minutes allows)")
     var seeds: UInt64?
 
-    @Option(help: "First seed to run.")
-    var first: UInt64 = 1
+    @Option(help: "First seed to run. (default: 1)")
+    var first: UInt64?
 
     @Option(help: "Number of parallel worker processes.")
     var jobs = 1
@@ -75,6 +75,14 @@ struct Simulate: ParsableCommand {
     func validate() throws {
         if jobs < 1 { throw ValidationError("--jobs must be at least 1") }
         if trace && seed == nil { throw ValidationError("--trace requires --seed") }
+        if trace && json { throw ValidationError("--trace prints text; omit --output json") }
+        if seeds == 0 { throw ValidationError("--seeds must be at least 1") }
+        if let minutes, !(minutes.isFinite && minutes > 0) {
+            throw ValidationError("--minutes must be greater than 0")
+        }
+        if seed != nil && first != nil {
+            throw ValidationError("--seed cannot be combined with --first; omit one of them")
+        }
         if seed != nil && (seeds != nil || minutes != nil) {
             throw ValidationError(
                 "--seed cannot be combined with --seeds or --minutes; use --first to run a range"
@@ -86,7 +94,7 @@ struct Simulate: ParsableCommand {
         let overrides = try changes.overrides()
         if role.worker {
             Interruption.leaveToParent()
-            Worker(overrides, tellsStory: role.story).run(first: first, count: seeds ?? 1)
+            Worker(overrides, tellsStory: role.story).run(first: first ?? 1, count: seeds ?? 1)
             return
         }
         if let seed, trace {
@@ -99,7 +107,7 @@ struct Simulate: ParsableCommand {
             throw report.violation == nil ? ExitCode.success : ExitCode.failure
         }
         let plan = Crew.Plan(
-            first: seed ?? first,
+            first: seed ?? first ?? 1,
             count: seed == nil ? seeds ?? (minutes == nil ? 100 : .max) : 1,
             jobs: jobs,
             seconds: minutes.map { $0 * 60 },

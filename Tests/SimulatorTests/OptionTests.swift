@@ -1,0 +1,64 @@
+import Chance
+import Foundation
+import Simulator
+import TestKit
+import Testing
+
+/// `simulate` rejects options that it would otherwise ignore.
+@Suite struct OptionTests {
+    @Test(
+        arguments: [
+            ("--ignore typo", "unknown checker 'typo'"),
+            ("--world operators --ignore linearizability", "unknown checker"),
+            ("--bug hastens", "use --world operators"),
+            ("--world operators --bug forgetsVote", "--bug forgetsVote has no effect"),
+            ("--world core --bug forgetsLeases", "--bug forgetsLeases has no effect"),
+            ("--world operators --bug hastens --bug leaps", "only one operator bug"),
+            ("--without wipe", "--without wipe has no effect"),
+            ("--world operators --without partition", "--without partition has no effect"),
+            ("--world operators --clients 2", "--clients has no effect"),
+            ("--world core --observers 2", "--observers has no effect"),
+            ("--world core --holders 2", "--holders has no effect"),
+            ("--clients=-1", "--clients must not be negative"),
+            ("--seed 1 --first 2", "cannot be combined with --first"),
+            ("--seed 1 --trace -o json", "omit --output json"),
+            ("--seeds 0", "--seeds must be at least 1"),
+            ("--minutes 0", "--minutes must be greater than 0"),
+        ] as [(String, String)]
+    )
+    func `an option that would have no effect is a usage error`(
+        arguments: String,
+        message: String
+    ) async throws {
+        let words = arguments.split(separator: " ").map { String($0) }
+        let outcome = try await Program.run(SimulateProgram.path, words)
+        #expect(outcome.status == 64)
+        #expect(outcome.errors.contains(message), "\(outcome.errors)")
+    }
+
+    @Test(arguments: Options.Kind.allCases)
+    func `a shrunk run has only overrides that simulate accepts`(kind: Options.Kind) {
+        var overrides = Overrides()
+        overrides.kind = kind
+        let violation = Violation("found", "")
+        for value: UInt64 in 1...5 {
+            var shrinker = Shrinker(violation, runs: 80) { _ in violation }
+            let shrunk = shrinker.shrink(Seed(value), overrides)
+            #expect(shrunk != overrides)
+            #expect(shrunk.problem == nil)
+        }
+    }
+
+    @Test func `every declared operator checker can be ignored`() throws {
+        let path = repositoryRoot() + "/Sources/Simulator/Operators/OperatorChecker+Names.swift"
+        let source = String(decoding: try readFile(path), as: UTF8.self)
+        var overrides = Overrides()
+        overrides.kind = .operators
+        for line in source.components(separatedBy: "\n") {
+            let parts = line.components(separatedBy: "\"")
+            if parts.count == 3 { overrides.ignored.append(parts[1]) }
+        }
+        #expect(!overrides.ignored.isEmpty)
+        #expect(overrides.problem == nil)
+    }
+}
