@@ -174,7 +174,7 @@ let package = Package(
             name: "ServerTests",
             dependencies: [
                 "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
-                "GRPC",
+                "GRPC", "ClusterAPI",
                 "TestKit", "etcd-member", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),

@@ -33,6 +33,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var restore: RestoreStatus?
     /// Those that were begun, newest first; nil where there was none.
     package var restores: [RestoreStatus]?
+    /// The warnings that `validate` gives for the spec; nil if there are none.
+    package var warnings: [String]?
 
     package init(
         phase: String = "Pending",

@@ -177,6 +177,11 @@ extension EtcdCluster {
             .texts,
             "Client URLs, in member order."
         ),
+        StatusField(
+            "status.warnings",
+            .texts,
+            "Warnings about the spec, such as fields that have no effect, with file and position."
+        ),
     ]
 
     private static let conditions = [

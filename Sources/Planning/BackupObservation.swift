@@ -330,7 +330,7 @@ extension Observation {
         let what = "the latest backup is \(last.name), at revision \(last.revision)"
         if isLate { return (.false, "BackupOverdue", what + trouble) }
         if objectives.rto > .zero, let (what, took, _) = lastRestore, took > objectives.rto {
-            let what = "\(what) took \(took.text)"
+            let what = "\(what) took \(took.approximateText)"
             return (.false, "RestoreSlow", "\(what), which exceeds spec.backup.objectives.rto")
         }
         let guarding =

@@ -21,7 +21,7 @@ package struct DrillObservation: Hashable, Sendable, Codable {
     }
 
     /// What one that has passed has shown.
-    package var summary: String { "\(source): restored and verified in \(took.text)" }
+    package var summary: String { "\(source): restored and verified in \(took.approximateText)" }
 }
 
 /// Whether the backups are to be restored now, to see whether they can be.

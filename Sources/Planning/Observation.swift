@@ -57,6 +57,8 @@ package struct Observation: Hashable, Sendable {
     package var backups: BackupObservation?
     /// The names of the `EtcdBackup`s that files declare for it.
     package var backupRequests: [String] = []
+    /// Warnings about the declared spec. They are only reported, and never affect the plan.
+    package var specWarnings: [String] = []
     /// How far the fetching of a restore's snapshot is; nil while nobody fetches one.
     package var fetching: String?
     /// What was fetched for a restore; nil: nothing.

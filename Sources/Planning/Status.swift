@@ -29,6 +29,7 @@ package func status(
     status.backup = seen.backupStatus
     status.restore = seen.restoreStatus
     status.restores = seen.restoreHistory
+    status.warnings = seen.specWarnings.isEmpty ? nil : seen.specWarnings
     status.judge(.backupHealthy, seen.backups.map(seen.backupHealth), at: seen.now.wall)
     status.judge(.restoreDrillPassed, seen.drillHealth, at: seen.now.wall)
     // Without another comparison the last one stands.

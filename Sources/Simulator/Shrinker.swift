@@ -48,7 +48,8 @@ package struct Shrinker {
         func add(_ change: (inout Overrides) -> Void) {
             var candidate = overrides
             change(&candidate)
-            if candidate != overrides { candidates.append(candidate) }
+            // `simulate` would reject an override that has no effect in this world.
+            if candidate != overrides, candidate.problem == nil { candidates.append(candidate) }
         }
         let active = options.faults.active
         if active.count > 2 {

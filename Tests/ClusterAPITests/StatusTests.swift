@@ -131,6 +131,7 @@ import Testing
         (restore.authAsOf, restore.seconds) = (noon, 1)
         status.restore = restore
         status.restores = [restore]
+        status.warnings = ["w"]
         var seen: [FieldPath] = []
         compare(FieldTree(encoding: status), at: FieldPath(["status"]), &seen)
         let known = EtcdCluster.schema.status.map(\.path)

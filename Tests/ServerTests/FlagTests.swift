@@ -1,3 +1,4 @@
+import ClusterAPI
 import Member
 import Server
 import Testing
@@ -263,6 +264,14 @@ import Testing
         let flag = try #require(FlagTable.flag(named: name))
         let flags = try FlagParser(arguments: [], environment: [flag.variable: flag.fallback])
         #expect(flags.warnings.filter { $0.contains("unrecognized") }.isEmpty)
+    }
+
+    @Test func `spec validation knows every flag that the member ignores`() {
+        var ignored: Set<String> = []
+        for flag in FlagTable.all where !flag.name.hasPrefix("discovery-") {
+            if case .none = flag.effect { ignored.insert(flag.name) }
+        }
+        #expect(ignored == EmbeddedFlags.ignored)
     }
 
     @Test func `no flag is listed twice`() {

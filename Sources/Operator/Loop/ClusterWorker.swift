@@ -217,6 +217,7 @@ package actor ClusterWorker {
         {
             seen.record = record
         }
+        seen.specWarnings = declared.declaration.warnings.map { $0.described(in: declared.file) }
         reporter.update(seen, plan, failure)
         reporter.update(specs.backups(of: name), seen)
         runErrands(seen)

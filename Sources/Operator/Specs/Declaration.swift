@@ -9,11 +9,14 @@ package struct Declaration: Hashable, Sendable {
     private let text: FieldTree?
     /// Where relative paths begin.
     private let folder: String
+    /// What `validate` warns about; empty once the file is gone.
+    let warnings: [SpecProblem]
 
     init(_ cluster: EtcdCluster, text: FieldTree? = nil, in folder: String = "/") {
         self.cluster = cluster
         self.text = text
         self.folder = folder
+        warnings = text.map { EtcdCluster.decode($0, in: folder).warnings } ?? []
     }
 
     package var name: ClusterName { cluster.name }

@@ -67,7 +67,7 @@ struct BackupVerify: AsyncParsableCommand {
         line.end()
         Terminal.standardOutput.write(
             """
-            revision \(outcome.revision) restored in \(outcome.took.text): \
+            revision \(outcome.revision) restored in \(outcome.took.approximateText): \
             \(counted(Int(outcome.keys), "key")), HashKV \(outcome.hash)
 
             """

@@ -20,7 +20,7 @@ struct ClusterDescription {
     }
 
     var text: String {
-        [heading, conditions, members, plan, backups, restores, spec, happenings]
+        [heading, conditions, warnings, members, plan, backups, restores, spec, happenings]
             .filter { !$0.isEmpty }.joined(separator: "\n")
     }
 
@@ -50,6 +50,11 @@ struct ClusterDescription {
     private var conditions: String {
         guard let conditions = cluster.status?.conditions, !conditions.isEmpty else { return "" }
         return layout.section("Conditions", Table(conditions))
+    }
+
+    private var warnings: String {
+        guard let warnings = cluster.status?.warnings else { return "" }
+        return layout.section("Spec warnings", warnings.map { "\($0)\n" }.joined())
     }
 
     /// One paragraph for each, since all that is known of a member is wider than a screen.
