@@ -32,6 +32,24 @@ package enum EtcdRelease: String, CaseIterable, Sendable, CustomTestStringConver
     package var isInstalled: Bool { program("etcd") != nil && program("etcdctl") != nil }
 }
 
+/// The etcd release in Debian unstable, which `.ci/setup clients` unpacks below `.build`. Its
+/// version changes over time, so no test may depend on it. The environment variable `ETCD_CURRENT`
+/// names another directory to look in.
+package enum CurrentEtcd {
+    /// The path of `etcd`, `etcdctl` or `etcdutl`; nil if it is missing.
+    package static func program(_ name: String) -> String? {
+        let directory = environment("ETCD_CURRENT") ?? "\(repositoryRoot())/.build/etcd-current"
+        return executable("\(directory)/\(name)")
+    }
+
+    /// The path of one of its binaries. Skips the calling test if it is missing.
+    package static func tool(_ name: String) throws -> String {
+        let path = program(name)
+        try require("\(name) of the current etcd", isThere: path != nil)
+        return path ?? name
+    }
+}
+
 /// The Python environment with etcd's client libraries that `.ci/setup clients` makes. The
 /// environment variable `ETCD_VENV` names another one.
 package enum PythonClients {
