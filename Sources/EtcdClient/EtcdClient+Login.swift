@@ -1,6 +1,6 @@
 import EtcdProto
 import GRPC
-import NIOCore
+package import NIOCore
 import SwiftProtobuf
 
 extension EtcdClient {
@@ -20,14 +20,39 @@ extension EtcdClient {
         }
         guard refusal.asksForName, let user = try currentUser() else { throw refusal }
         // Somebody else may have been refused, and let in again, meanwhile.
-        if token == held { token = try await token(of: user, by: due) }
+        if token == held {
+            do throws(GRPCStatus) {
+                token = try await token(of: user, by: due)
+            } catch {
+                throw GRPCStatus(error.code, EtcdClientError.loginPrefix + error.message)
+            }
+        }
         do {
             return try await send(path, request, as: token, by: due)
         } catch {
             guard error.asksForName else { throw error }
             // So do some etcds after they were sent a snapshot (etcd-io/etcd#13134).
             let what = "the member rejects the auth token it just issued and needs a restart"
-            throw GRPCStatus(.unavailable, "\(what) (\(error.message))")
+            throw GRPCStatus(
+                .unavailable,
+                "\(EtcdClientError.loginPrefix)\(what) (\(error.message))"
+            )
+        }
+    }
+
+    /// Gets this client's token from a voter of the same cluster, because a learner issues none.
+    ///
+    /// A member learns a token by applying the log entry that issued it. Snapshots hold no tokens,
+    /// so a learner may not know one that was issued before it began to serve.
+    package func logIn(through voter: EtcdClient, timeout: TimeAmount) async throws(EtcdClientError)
+    {
+        let due = NIODeadline.now() + timeout
+        do throws(GRPCStatus) {
+            guard let user = try currentUser() else { return }
+            token = try await voter.token(of: user, by: due)
+        } catch {
+            let operation = "Auth/Authenticate"
+            throw EtcdClientError(endpoint: voter.endpoint, operation: operation, status: error)
         }
     }
 
@@ -72,16 +97,18 @@ extension EtcdClient {
         }
     }
 
-    private func send(
+    func send(
         _ path: String,
         _ request: [UInt8],
         as token: String?,
+        requiringLeader: Bool = false,
         by due: NIODeadline
     ) async throws(GRPCStatus) -> [UInt8] {
         let connection = try await connected(by: due)
         let left = due - .now()
         guard left > .zero else { throw EtcdClient.late }
-        let metadata = EtcdClient.metadata(token)
+        var metadata = EtcdClient.metadata(token)
+        if requiringLeader { metadata.add("hasleader", "true") }
         return try await connection.unary(path, request, metadata: metadata, timeout: left)
     }
 
@@ -95,7 +122,7 @@ extension EtcdClient {
 extension GRPCStatus {
     /// No name came with the request, or one that the member has forgotten: it forgets all when it
     /// starts, and each that was not used for five minutes. The texts are part of etcd's API.
-    fileprivate var asksForName: Bool {
+    var asksForName: Bool {
         let texts = [
             "user name is empty", "invalid auth token", "revision of auth store is old",
             // As etcd 3.4 has it.

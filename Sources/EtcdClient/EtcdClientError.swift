@@ -18,5 +18,14 @@ package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertib
     /// The member does not know such requests, and never will.
     package var isOfUnknownCall: Bool { status.code == .unimplemented }
 
+    /// The member responded that it needs a token, and issued none that it accepts. The request
+    /// itself had no effect.
+    package var isLoginFailure: Bool { status.message.hasPrefix(EtcdClientError.loginPrefix) }
+
+    static let loginPrefix = "cannot log in: "
+
+    /// The member is a learner, which serves only Status and serializable reads.
+    package var isFromLearner: Bool { status.message.contains("not supported for learner") }
+
     package var description: String { "\(operation) at \(endpoint): \(status)" }
 }

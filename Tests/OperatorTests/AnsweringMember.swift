@@ -18,6 +18,9 @@ final class AnsweringMember: Sendable {
         var namedHashFailure: GRPCStatus?
         /// How methods fail instead, by the last part of their path.
         var failures: [String: GRPCStatus] = [:]
+        /// The token that Authenticate issues and that every other method but Txn requires, as in
+        /// etcd 3.5.28 and later. Nil: authentication is disabled.
+        var token: String?
 
         /// A member of id 7 in cluster 9 that leads alone.
         init() {
@@ -38,6 +41,14 @@ final class AnsweringMember: Sendable {
             let method = path.split(separator: "/").last.map(String.init) ?? ""
             return .unary { call in
                 if let failure = answers.failures[method] { return call.fail(failure) }
+                let needsToken = answers.token != nil && method != "Authenticate" && method != "Txn"
+                if needsToken, call.metadata["token"] != answers.token {
+                    return call.fail(GRPCStatus(.invalidArgument, "etcdserver: user name is empty"))
+                }
+                var login = AuthenticateResponse()
+                login.token = answers.token ?? ""
+                var transaction = TxnResponse()
+                transaction.header = answers.status.header
                 // Who asks for the newest sends an empty message.
                 if method == "HashKV", call.request.readableBytes > 0,
                     let failure = answers.namedHashFailure
@@ -51,6 +62,8 @@ final class AnsweringMember: Sendable {
                     case "MemberList": answers.members
                     case "HashKV": answers.hash
                     case "Snapshot": answers.snapshot
+                    case "Authenticate": login
+                    case "Txn": transaction
                     default: answers.alarms
                     }
                 let bytes: [UInt8]? = try? answer.serializedBytes()

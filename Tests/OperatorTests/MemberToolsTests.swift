@@ -73,10 +73,10 @@ import Testing
         #expect(silent.hasPrefix("process: `snapshot salvage` printed no result"))
     }
 
-    @Test func `what a real etcd holds is saved though it lets nobody in without a name`()
+    @Test func `a current etcd with authentication enabled is salvaged without credentials`()
         async throws
     {
-        let (etcd, etcdctl) = try (EtcdRelease.v3_5.tool("etcd"), EtcdRelease.v3_5.tool("etcdctl"))
+        let (etcd, etcdctl) = try (CurrentEtcd.tool("etcd"), CurrentEtcd.tool("etcdctl"))
         let folder = try TemporaryDirectory("closed")
         defer { folder.remove() }
         let copy = SurvivorCopy(

@@ -35,14 +35,25 @@ package final class EtcdMembers: Members {
     /// gone, and is closed.
     package func look(at urls: [String]) async -> [MemberLook] {
         await close { !urls.contains($0) }
-        return await withTaskGroup(of: (Int, MemberLook).self) { group in
-            for (index, url) in urls.enumerated() {
-                let probe = MemberProbe(client: client(url)) { [knocks] in
-                    await knocks.isWithinReach(url)
-                }
+        let probes = urls.map { url in
+            MemberProbe(client: client(url)) { [knocks] in await knocks.isWithinReach(url) }
+        }
+        var looks = await EtcdMembers.run(probes)
+        let voter = looks.firstIndex { $0.probe.isServing && !$0.probe.isLearner }
+        guard let voter else { return looks }
+        for index in probes.indices where looks[index].probe.needsTokenFromVoter {
+            looks[index] = await probes[index].look(loggingInThrough: probes[voter].client)
+        }
+        return looks
+    }
+
+    /// Runs the probes concurrently, and returns their results in the same order.
+    private static func run(_ probes: [MemberProbe]) async -> [MemberLook] {
+        await withTaskGroup(of: (Int, MemberLook).self) { group in
+            for (index, probe) in probes.enumerated() {
                 group.addTask { (index, await probe.look()) }
             }
-            var looks = urls.map { _ in MemberLook(probe: Probe(.unknown)) }
+            var looks = probes.map { _ in MemberLook(probe: Probe(.unknown)) }
             for await (index, look) in group { looks[index] = look }
             return looks
         }
@@ -58,7 +69,8 @@ package final class EtcdMembers: Members {
         let clients = urls.map(anonymousClient)
         return await withTaskGroup(of: (Int, Probe).self) { group in
             for (index, client) in clients.enumerated() {
-                group.addTask { (index, await MemberProbe(client: client) { false }.status()) }
+                let probe = MemberProbe(client: client) { false }
+                group.addTask { (index, await probe.unmanagedStatus()) }
             }
             var probes = urls.map { _ in Probe(.unknown) }
             for await (index, probe) in group { probes[index] = probe }

@@ -13,7 +13,8 @@ struct MemberProbe {
     /// All that one look at a member gives.
     func look() async -> MemberLook {
         let probe = await probe()
-        if probe.verdict == .noLeader {
+        // Without a leader ID, Status was rejected, and so would the member list be.
+        if probe.verdict == .noLeader, probe.leaderID != nil {
             let list = await memberList(of: probe, isConfirmed: false)
             return MemberLook(probe: probe, leaderlessList: list)
         }
@@ -23,18 +24,33 @@ struct MemberProbe {
         return MemberLook(probe: probe, list: list, alarms: alarms)
     }
 
-    /// What a member says of itself, which it tells everybody and needs no quorum for.
-    func status() async -> Probe {
+    /// Probes a learner again, with a token from `voter`.
+    func look(loggingInThrough voter: EtcdClient) async -> MemberLook {
+        do throws(EtcdClientError) {
+            try await client.logIn(through: voter, timeout: timeout)
+        } catch {
+            return MemberLook(probe: .learnerWithoutToken(because: error.description))
+        }
+        return await look()
+    }
+
+    /// The status of an unmanaged member. The client has no user, so a rejection is expected.
+    func unmanagedStatus() async -> Probe {
+        var probe = await status()
+        if probe.verdict == .refusedMe, probe.memberID != nil {
+            probe.verdict = .serving
+            probe.message = ""
+        }
+        return probe
+    }
+
+    /// The member's own view of its state, which needs no quorum.
+    private func status() async -> Probe {
         let answer: StatusResponse
         do throws(EtcdClientError) {
             answer = try await client.status(timeout: timeout)
         } catch {
-            var probe = Probe(
-                MemberProbe.verdict(error, answered: false),
-                message: "\(error.status)"
-            )
-            if probe.verdict == .unreachable { probe.isWithinReach = await isWithinReach() }
-            return probe
+            return await status(after: error)
         }
         var probe = Probe(.serving)
         probe.clusterID = "\(ClusterID(rawValue: answer.header.clusterID))"
@@ -55,6 +71,28 @@ struct MemberProbe {
         if !answer.errors.isEmpty {
             probe.verdict = .servingWithAlarm
             probe.message = answer.errors.joined(separator: "; ")
+        }
+        return probe
+    }
+
+    /// What can be found out about a member whose Status request failed.
+    private func status(after failure: EtcdClientError) async -> Probe {
+        if failure.isFromLearner { return .learnerWithoutToken(because: "no voter is healthy") }
+        let verdict = MemberProbe.verdict(failure, answered: failure.isLoginFailure)
+        var probe = Probe(verdict, message: "\(failure.status)")
+        if verdict == .unreachable {
+            probe.isWithinReach = await isWithinReach()
+            return probe
+        }
+        // If this fails too, the first failure is the one to report.
+        guard let status = try? await client.anonymousStatus(timeout: timeout) else { return probe }
+        probe.clusterID = "\(ClusterID(rawValue: status.header.clusterID))"
+        probe.memberID = "\(MemberID(rawValue: status.header.memberID))"
+        probe.revision = status.header.revision
+        probe.term = status.header.raftTerm
+        if !status.hasQuorum {
+            probe.verdict = .noLeader
+            probe.message = "no leader with a quorum"
         }
         return probe
     }
@@ -126,5 +164,16 @@ struct MemberProbe {
         let leaderless = ["no leader", "leader changed", "request timed out"]
         if answered || leaderless.contains(where: text.contains) { return .noLeader }
         return .unreachable
+    }
+}
+
+extension Probe {
+    /// The member is a learner that reports its status only for a token, which it cannot issue.
+    var needsTokenFromVoter: Bool { verdict == .unknown && isLearner }
+
+    fileprivate static func learnerWithoutToken(because reason: String) -> Probe {
+        var probe = Probe(.unknown, message: "cannot get an auth token for the learner: \(reason)")
+        probe.isLearner = true
+        return probe
     }
 }

@@ -39,7 +39,7 @@ struct LoneMember {
         let deadline = monotonicNow() + .seconds(300)
         while !process.hasEnded, monotonicNow() < deadline, !Task.isCancelled {
             let probe = await members.look(at: [clientURL]).first?.probe
-            // Where users need a name etcd refuses a read only once it has all that it confirms.
+            // With authentication enabled, etcd denies a read only after applying its whole log.
             if let probe, probe.isServing || probe.verdict == .refusedMe,
                 let revision = probe.revision
             {
