@@ -143,12 +143,20 @@ extension ExitCause {
         (
             [
                 "crc mismatch", "wal: slice bounds", "wal: max entry size limit exceeded",
-                "etcdmain: proto: ", #""discovery failed","error":"proto: "#,
+                "etcdmain: proto: ",
+                // Some builds of protobuf follow the colon with a no-break space.
+                #""discovery failed","error":"proto:"#,
+                // From 3.5.7 on, a bad record length counts as a torn write. It proves damage only
+                // if it outlasts etcd's repair, which can also fail for lack of disk space.
+                #"cannot be repaired","error":"unexpected eof"#,
             ],
             { .corruption($0) }
         ),
         // A log without its first record, which has the member's id, or without one of its files.
-        (["cannot use none as id", "wal: file not found"], { .corruption($0) }),
+        (
+            ["cannot use none as id", "wal: file not found", "wal: file sequence numbers"],
+            { .corruption($0) }
+        ),
         // A database that is none, or has less than the log was cut for.
         (
             ["invalid database", "file size too small", "snap: snapshot file doesn't exist"],
@@ -171,7 +179,8 @@ extension ExitCause {
         (
             [
                 "flag provided but not defined", "unknown option", "unexpected argument",
-                "error verifying flags", "not supported", "couldn't find local name",
+                "error verifying flags", "failed to verify flags", #"" for flag -"#,
+                "invalid boolean value", "not supported", "couldn't find local name",
             ],
             { .configuration($0) }
         ),
