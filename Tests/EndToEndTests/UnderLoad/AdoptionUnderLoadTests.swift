@@ -6,11 +6,13 @@ import TestKit
 import Testing
 
 extension EndToEndTests.HealingUnderLoadTests {
-    /// Three etcds that somebody has started, and what is in them.
+    /// Adopts three etcd members and their data. The current etcd has authentication enabled.
     @Test func `a cluster that somebody else has started becomes ours, and keeps every write`()
         async throws
     {
-        try await sideBySide([(Kind.v3_5, Kind.ours), (.v3_4, .v3_4)]) { theirs, ours in
+        var engines: [(Kind, Kind)] = [(.v3_5, .ours)]
+        for kind in Kind.firstOrAll([.current, .v3_4]) { engines.append((kind, kind)) }
+        try await sideBySide(engines) { theirs, ours in
             let folder = try TemporaryDirectory("adopted")
             defer { folder.remove() }
             let ports = freePorts(6)
@@ -32,8 +34,14 @@ extension EndToEndTests.HealingUnderLoadTests {
                     $0.value = Data("kept".utf8)
                 }
             )
-            let adopt = "adopt: { endpoint: \"\(machines[1].client)\" }"
-            try await LoadedCluster.with(ours, adopt) { loaded in
+            var fields = "adopt: { endpoint: \"\(machines[1].client)\" }"
+            if theirs == .current {
+                let credentials = "\(folder.path)/root"
+                try await machines[0].enableAuthentication(credentialsFile: credentials)
+                fields += "\n  auth: { credentialsFile: \(credentials) }"
+            }
+            try await LoadedCluster.with(ours, fields) { loaded in
+                if theirs == .current { loaded.cluster.user = WriteLedger.root }
                 try await loaded.settle(as: LoadedCluster.names(3, 4, 5))
                 // Who is off the list ends, as nobody starts it again.
                 for machine in machines { try await machine.waitForEnd() }
@@ -48,5 +56,26 @@ extension EndToEndTests.HealingUnderLoadTests {
                 )
             }
         }
+    }
+}
+
+extension Machine {
+    /// Enables authentication in this member's cluster, and saves the root user's credentials.
+    fileprivate func enableAuthentication(credentialsFile: String) async throws {
+        let etcdctl = try CurrentEtcd.tool("etcdctl")
+        let commands = [
+            ["user", "add", WriteLedger.root], ["user", "grant-role", "root", "root"],
+            ["auth", "enable"],
+        ]
+        for command in commands {
+            let outcome = try await Program.run(etcdctl, ["--endpoints", client] + command)
+            try #require(outcome.status == 0, "\(command): \(outcome.errors)")
+        }
+        let isWritten = FileManager.default.createFile(
+            atPath: credentialsFile,
+            contents: Data(WriteLedger.root.utf8),
+            attributes: [.posixPermissions: 0o600]
+        )
+        try #require(isWritten)
     }
 }

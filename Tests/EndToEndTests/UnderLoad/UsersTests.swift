@@ -14,7 +14,8 @@ extension EndToEndTests {
             """
 
         @Test func `who has users is healed, backed up and put back all the same`() async throws {
-            try await LoadedCluster.each(Kind.firstOrAll([.v3_5, .v3_4]), Self.fields) { loaded in
+            let engines = Kind.firstOrAll([.current, .v3_5, .v3_4])
+            try await LoadedCluster.each(engines, Self.fields) { loaded in
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
                 try await loaded.enableUsers()
                 try await loaded.letOperatorIn()
