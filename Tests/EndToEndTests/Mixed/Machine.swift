@@ -10,6 +10,7 @@ enum Kind: String, Sendable, CustomStringConvertible {
     case ours
     case v3_4 = "3.4.23"
     case v3_5 = "3.5.1"
+    case current
 
     /// Of the real ones the newest has to do, unless `EVERY_ENGINE` is set, as by `.ci/nightly`.
     static let all: [Kind] =
@@ -33,6 +34,7 @@ enum Kind: String, Sendable, CustomStringConvertible {
         case .ours: "\(builtPrograms())/etcd-member"
         case .v3_4: try EtcdRelease.v3_4.tool("etcd")
         case .v3_5: try EtcdRelease.v3_5.tool("etcd")
+        case .current: try CurrentEtcd.tool("etcd")
         }
     }
 }
