@@ -1,6 +1,7 @@
 /// An error as etcd's clients see it: they compare the code and the exact text.
 ///
-/// The table is that of etcd's `rpctypes` (3.4 to 3.7), with the newest code where versions differ.
+/// The table is that of etcd's `rpctypes` (3.4 to 3.7), with the newest code where versions differ;
+/// see `before36`.
 package struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A gRPC status code, 1 to 16.
     package let code: Int
@@ -214,6 +215,17 @@ extension EtcdError {
         Code.failedPrecondition,
         "no inflight downgrade job"
     )
+
+    // MARK: Older versions
+
+    /// This error as etcd 3.5 and earlier send it. 3.6 changed three codes, and older clients try
+    /// another endpoint only after Unavailable.
+    package var before36: EtcdError {
+        let changed: [EtcdError] = [
+            .notSupportedForLearner, .notCapable, .clusterVersionUnavailable,
+        ]
+        return changed.contains(self) ? EtcdError(code: Code.unavailable, message: message) : self
+    }
 
     // MARK: Not in etcd's table
 

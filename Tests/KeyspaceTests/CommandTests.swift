@@ -169,6 +169,14 @@ import Testing
         }
     }
 
+    @Test func `three errors have the code Unavailable before etcd 3.6`() {
+        let changed = EtcdError.all.filter { $0.before36 != $0 }
+        #expect(changed == [.notCapable, .notSupportedForLearner, .clusterVersionUnavailable])
+        for error in changed {
+            #expect(error.before36 == EtcdError(code: 14, message: error.message))
+        }
+    }
+
     @Test func `a record's key orders as its bytes do and survives them`() throws {
         var random = Seed(1).generator()
         let keys = (0..<200).map { _ in

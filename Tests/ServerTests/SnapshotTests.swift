@@ -120,7 +120,7 @@ final class Machines {
         return client
     }
 
-    func start(_ index: Int, _ cluster: String, state: String) async throws {
+    func start(_ index: Int, _ cluster: String, state: String, extra: [String] = []) async throws {
         let names = cluster.split(separator: ",")
         let initial = names.enumerated().map { "\($1)=\(peerURL($0))" }.joined(separator: ",")
         let flags = try FlagParser(
@@ -133,7 +133,7 @@ final class Machines {
                 "--initial-cluster=\(initial)", "--initial-cluster-state=\(state)",
                 "--snapshot-count=50", "--snapshot-catchup-entries=20",
                 "--heartbeat-interval=20", "--election-timeout=200",
-            ],
+            ] + extra,
             environment: [:]
         )
         let loops = Array(group.makeIterator())

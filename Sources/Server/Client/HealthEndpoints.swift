@@ -6,7 +6,7 @@ import NIOHTTP1
 /// What a member answers to HTTP/1.1 on its client port: whether it is well, and its version.
 ///
 /// `/health` is etcd's JSON; `/livez` and `/readyz` are 3.6's plain texts. A member is live when
-/// it can read its own state, and ready when a linearizable read succeeds too.
+/// it can read its own state, and ready when it is a voter and a linearizable read succeeds.
 final class HealthEndpoints {
     private let loop: MemberLoop
     private let announced: AnnouncedVersion
@@ -27,9 +27,7 @@ final class HealthEndpoints {
             }
         case "/livez": onGet(head, reply) { self.probe([.serializableRead], query, reply) }
         case "/readyz":
-            onGet(head, reply) {
-                self.probe([.dataCorruption, .serializableRead, .linearizableRead], query, reply)
-            }
+            onGet(head, reply) { self.probe(Check.allCases, query, reply) }
         default: reply(.notFound)
         }
     }
@@ -73,10 +71,22 @@ final class HealthEndpoints {
 
     // MARK: /livez and /readyz
 
-    private enum Check: String {
+    private enum Check: String, CaseIterable {
         case dataCorruption = "data_corruption"
         case serializableRead = "serializable_read"
         case linearizableRead = "linearizable_read"
+        case nonLearner = "non_learner"
+    }
+
+    /// Why a check that needs no quorum fails; nil when it passes.
+    private func localFailure(of check: Check) -> String? {
+        switch check {
+        case .dataCorruption:
+            let isCorrupt = loop.member.keyspace.alarms.contains { $0.alarm == .corrupt }
+            return isCorrupt ? "alarm activated: CORRUPT" : nil
+        case .nonLearner: return loop.member.isLearner ? "not supported for learner" : nil
+        case .serializableRead, .linearizableRead: return nil
+        }
     }
 
     private func probe(
@@ -103,8 +113,7 @@ final class HealthEndpoints {
             }
         }
         for check in wanted where check != .linearizableRead {
-            let isCorrupt = loop.member.keyspace.alarms.contains { $0.alarm == .corrupt }
-            note(check, check == .dataCorruption && isCorrupt ? "alarm activated: CORRUPT" : nil)
+            note(check, localFailure(of: check))
         }
         guard wanted.contains(.linearizableRead) else { return finish() }
         linearizableRead { error in

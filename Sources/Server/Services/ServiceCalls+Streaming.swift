@@ -11,7 +11,7 @@ extension ServiceCalls {
     func streaming(_ body: @escaping (ServerStream) -> Void) -> GRPCMethod {
         .streaming { stream in
             if self.member.isLearner {
-                return stream.finish(Self.status(.notSupportedForLearner))
+                return stream.finish(self.announcedStatus(.notSupportedForLearner))
             }
             guard stream.metadata["hasleader"] == "true" else { return body(stream) }
             if self.member.leader == .none { return stream.finish(Self.status(.noLeader)) }

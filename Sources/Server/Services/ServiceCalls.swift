@@ -51,12 +51,12 @@ final class ServiceCalls {
                 return call.fail(GRPCStatus(.internalError, text))
             }
             if self.member.isLearner && !isServed(request) {
-                return call.fail(Self.status(.notSupportedForLearner))
+                return call.fail(self.announcedStatus(.notSupportedForLearner))
             }
             if call.metadata["hasleader"] == "true" && self.member.leader == .none {
                 return call.fail(Self.status(.noLeader))
             }
-            body(request, { !call.isOver }, { result in Self.finish(call, result) })
+            body(request, { !call.isOver }, { result in self.finish(call, result) })
             self.loop.noteRequest()
         }
     }
@@ -79,7 +79,7 @@ final class ServiceCalls {
         }
     }
 
-    private static func finish(
+    private func finish(
         _ call: UnaryCall,
         _ result: Result<some SwiftProtobuf.Message, EtcdError>
     ) {
@@ -91,8 +91,14 @@ final class ServiceCalls {
             } catch {
                 call.fail(GRPCStatus(.internalError, "grpc: error marshalling response: \(error)"))
             }
-        case .failure(let error): call.fail(status(error))
+        case .failure(let error): call.fail(announcedStatus(error))
         }
+    }
+
+    /// The status that the announced etcd version sends for an error.
+    func announcedStatus(_ error: EtcdError) -> GRPCStatus {
+        let isOlder = member.configuration.serverVersion < ServerVersion(major: 3, minor: 6)
+        return Self.status(isOlder ? error.before36 : error)
     }
 
     static func status(_ error: EtcdError) -> GRPCStatus {

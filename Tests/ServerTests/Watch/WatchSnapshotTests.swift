@@ -51,31 +51,5 @@ extension RunningMembers {
             }
             await machines.shutdown()
         }
-
-        @Test func `a learner refuses watches`() async throws {
-            let machines = try Machines(2)
-            do {
-                try await machines.start(0, "m0", state: "new")
-                let first = machines.client(0)
-                _ = try await first.put(PutRequest("k", "v"))
-                _ = try await first.memberAddLearner(peerURLs: [machines.peerURL(1)])
-                try await machines.start(1, "m0,m1", state: "existing")
-                try await machines.waitForEqualIndex()
-                try await WatchClient.with(port: machines.clientPort(1)) { watcher in
-                    let status = await watcher.end()
-                    #expect(
-                        status
-                            == GRPCStatus(
-                                .failedPrecondition,
-                                "etcdserver: rpc not supported for learner"
-                            )
-                    )
-                }
-            } catch {
-                await machines.shutdown()
-                throw error
-            }
-            await machines.shutdown()
-        }
     }
 }
