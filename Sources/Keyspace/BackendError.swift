@@ -5,6 +5,8 @@ package struct BackendError: Error, Hashable, Sendable, CustomStringConvertible 
         case mapFull
         /// The file system is full.
         case noSpace
+        /// The process may not map as much address space as the map needs.
+        case noAddressSpace
         case ioFailure
         /// The files are not what was written.
         case corrupted
@@ -29,6 +31,13 @@ package struct BackendError: Error, Hashable, Sendable, CustomStringConvertible 
         self.operation = operation
         self.path = path
         self.detail = detail
+    }
+
+    /// LMDB reports a short write as EIO, so an I/O failure on a full file system means no space.
+    package func considering(freeBytes: UInt64) -> BackendError {
+        guard kind == .ioFailure, freeBytes < 1 << 20 else { return self }
+        let cause = "the file system is full (\(detail))"
+        return BackendError(kind: .noSpace, operation: operation, path: path, detail: cause)
     }
 
     package var description: String {

@@ -142,7 +142,16 @@ final class LMDBEnvironment: @unchecked Sendable {  // because LMDB locks by its
         let tableCount = UInt32(Bucket.allCases.count)
         try unsafe check(mdb_env_set_maxdbs(environment, tableCount), "set table count", directory)
         let flags = UInt32(MDB_NOTLS)
-        try unsafe check(mdb_env_open(environment, directory, flags, 0o600), "open", directory)
+        let code = unsafe mdb_env_open(environment, directory, flags, 0o600)
+        guard code != ENOMEM else {
+            throw BackendError(
+                kind: .noAddressSpace,
+                operation: "map \(size >> 20) MiB of address space",
+                path: directory,
+                detail: "cannot allocate memory"
+            )
+        }
+        try check(code, "open", directory)
     }
 
     private static func openTables(
@@ -221,7 +230,19 @@ final class LMDBEnvironment: @unchecked Sendable {  // because LMDB locks by its
         _ path: String
     ) throws(BackendError) {
         guard code != 0 else { return }
-        throw error(code, operation(), path)
+        let failure = error(code, operation(), path)
+        guard code == EIO, let free = freeBytes(at: path) else { throw failure }
+        throw failure.considering(freeBytes: free)
+    }
+
+    /// Nil when the file system does not report it.
+    private static func freeBytes(at path: String) -> UInt64? {
+        var info = statvfs()
+        guard unsafe statvfs(path, &info) == 0, info.f_blocks > 0 else { return nil }
+        let (bytes, overflow) = UInt64(info.f_bavail).multipliedReportingOverflow(
+            by: UInt64(info.f_frsize)
+        )
+        return overflow ? UInt64.max : bytes
     }
 
     static func error(_ code: Int32, _ operation: String, _ path: String) -> BackendError {

@@ -61,6 +61,8 @@ extension Fatal {
         switch error.kind {
         case .noSpace, .mapFull:
             Fatal(.noSpace, "\(error)", remedy: "free up disk space and restart")
+        case .noAddressSpace:
+            Fatal(.failure, "\(error)", remedy: "remove the limit (`ulimit -v`, `LimitAS=`)")
         case .corrupted, .badKey: Fatal(.corruption, "\(error)", remedy: "replace this member")
         case .permissionDenied, .notFound:
             Fatal(.dataDirectory, "\(error)", remedy: "make the data directory writable")

@@ -151,6 +151,23 @@ import Testing
         }
     }
 
+    @Test func `an I/O failure counts as no space only on a full file system`() {
+        let failed = BackendError(kind: .ioFailure, operation: "commit", path: "/d", detail: "EIO")
+        #expect(failed.considering(freeBytes: 4_096).kind == .noSpace)
+        #expect(failed.considering(freeBytes: 1 << 30) == failed)
+        let corrupt = BackendError(kind: .corrupted, operation: "get", path: "/d", detail: "page")
+        #expect(corrupt.considering(freeBytes: 0) == corrupt)
+    }
+
+    @Test func `a map larger than the address space is not reported as a disk failure`() throws {
+        let directory = try TemporaryDirectory("keyspace-backend")
+        defer { directory.remove() }
+        let error = #expect(throws: BackendError.self) {
+            _ = try LMDBBackend(directory: directory.path, mapSize: 1 << 60)
+        }
+        #expect(error?.kind == .noAddressSpace)
+    }
+
     @Test(arguments: kinds)
     func `a closed backend answers with an error`(kind: String) throws {
         try withStore(kind) { store in
