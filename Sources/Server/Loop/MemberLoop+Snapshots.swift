@@ -19,6 +19,7 @@ extension MemberLoop {
             transfer = SnapshotTransfer(
                 message: message,
                 view: try backend.backend.openView(),
+                databaseSize: backend.backend.sizeOnDisk,
                 place: place,
                 identity: transport.identity,
                 spool: spool,

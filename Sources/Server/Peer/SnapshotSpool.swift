@@ -23,13 +23,57 @@ final class SnapshotSpool: Sendable {
     /// - Throws: `.noSpace` where there is none for another copy of the database: a member that
     ///   fills its own disk ends.
     func create() throws(DiskError) -> any DiskFile {
-        let size = try disk.status(store)?.size ?? 0
+        try create(nextName(), in: directory, size: try disk.status(store)?.size ?? 0)
+    }
+
+    /// A new, empty file for an outgoing snapshot, even if the data directory was deleted: a
+    /// snapshot is then the only way to save the data.
+    ///
+    /// The directory is not recreated, because it would look like a member's data. Instead, the
+    /// file is created in the nearest usable parent or in a temporary directory, and unlinked.
+    func createOutgoing(databaseSize size: Int64) throws(DiskError) -> any DiskFile {
+        if try disk.status(directory) != nil {
+            return try create(nextName(), in: directory, size: size)
+        }
+        let name = ".etcd-member-snapshot-\(UInt64.random(in: .min ... .max))"
+        var failures: [String] = []
+        for fallback in fallbackDirectories {
+            do throws(DiskError) {
+                let file = try create(name, in: fallback, size: size)
+                try disk.remove(file.path)
+                return file
+            } catch {
+                if error.kind != .notFound { failures.append(error.description) }
+            }
+        }
+        let reason = "it was deleted; create it, or fix one of: " + failures.joined(separator: "; ")
+        throw DiskError(.notFound, "write a snapshot to", directory, reason: reason)
+    }
+
+    private var fallbackDirectories: [String] {
+        var parents: [String] = []
+        var parent = Path.parent(of: directory)
+        while parent != "/" {
+            parents.append(parent)
+            parent = Path.parent(of: parent)
+        }
+        return parents + ["/var/tmp", "/tmp"]
+    }
+
+    private func nextName() -> String {
+        "\(count.add(1, ordering: .relaxed).newValue).db"
+    }
+
+    private func create(
+        _ name: String,
+        in directory: String,
+        size: Int64
+    ) throws(DiskError) -> any DiskFile {
         guard try disk.freeSpace(directory) >= size + SnapshotSpool.reserve else {
             let reason = "not enough free space for a \(size >> 20) MiB copy of the database"
             throw DiskError(.noSpace, "write a snapshot to", directory, reason: reason)
         }
-        let number = count.add(1, ordering: .relaxed).newValue
-        return try disk.open("\(directory)/\(number).db", .create)
+        return try disk.open("\(directory)/\(name)", .create)
     }
 
     /// Closes and removes a file of it. What cannot be removed goes at the next start.

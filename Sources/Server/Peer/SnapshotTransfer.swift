@@ -16,6 +16,7 @@ struct SnapshotTransfer: Sendable {
     /// What Raft wants to say; the snapshot in it is completed with what the file holds.
     let message: Message
     let view: any BackendView
+    let databaseSize: Int64
     let place: PeerAddresses.Place
     let identity: PeerIdentity
     let spool: SnapshotSpool
@@ -34,7 +35,9 @@ struct SnapshotTransfer: Sendable {
     /// Returns when the peer has taken the snapshot.
     func run() async throws {
         let pool = NIOThreadPool.singleton
-        let file = try await pool.runIfActive { try spool.create() }
+        let file = try await pool.runIfActive {
+            try spool.createOutgoing(databaseSize: databaseSize)
+        }
         do {
             let (summary, members) = try await pool.runIfActive {
                 defer { view.close() }

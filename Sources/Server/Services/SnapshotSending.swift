@@ -85,9 +85,10 @@ final class SnapshotSending {
             return loop.fail(.backend(error))
         }
         let spool = spool
+        let databaseSize = loop.backend.backend.sizeOnDisk
         work { () throws -> Written in
             defer { view.close() }
-            let file = try spool.create()
+            let file = try spool.createOutgoing(databaseSize: databaseSize)
             do {
                 let summary = try SnapshotFile.write(view, to: file)
                 let version = try Self.storageVersion(view)
