@@ -395,6 +395,9 @@ package struct Executor: Sendable {
         try ports.probe([member.slot])
         try stamp(name, record)
         let program = try programs.path(of: launch, in: record)
+        if found == .intact, !launch.isEmbedded {
+            try await verifyWAL(of: name, binary: program, record)
+        }
         try adoptNext(name, &record)
         // `prepareJoin` set its launch in memory only: this saves it and renews the copies.
         if joins { try changeMembers(&record) { _ in } }

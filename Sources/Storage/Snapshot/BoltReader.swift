@@ -88,6 +88,22 @@ package final class BoltReader {
         return true
     }
 
+    /// The value of one key in a small bucket; nil when either is missing.
+    package func value(of key: String, in bucket: String) throws(BoltError) -> [UInt8]? {
+        let wanted = Array(key.utf8)
+        var found: [UInt8]?
+        try forEachRow(of: bucket) { rowKey, rowValue in
+            var name: [UInt8] = []
+            name.append(copying: rowKey)
+            guard name == wanted else { return true }
+            var bytes: [UInt8] = []
+            bytes.append(copying: rowValue)
+            found = bytes
+            return false
+        }
+        return found
+    }
+
     private func readFreelist(_ id: UInt64) throws(BoltError) {
         var page = try BoltPage(id, of: file, pageSize: pageSize, pageCount: pageCount)
         guard page.kind == BoltFormat.PageKind.freelist.rawValue else {

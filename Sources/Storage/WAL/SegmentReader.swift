@@ -32,6 +32,8 @@ struct SegmentReader {
     private(set) var frameStart = 0
     /// Rolls over the data of the records.
     private(set) var crc: CRC32C
+    /// Reading stopped at a record of an unknown type, which a newer etcd may have written.
+    private(set) var stoppedAtUnknownRecord = false
 
     private static let sectorBytes = 512
     /// See `WAL.unsyncedBytesMax`; more, because etcd writes larger batches.
@@ -80,6 +82,7 @@ struct SegmentReader {
             return try judgeTorn(claimed: claimed, "cannot decode record")
         }
         guard let kind = Record.Kind(rawValue: record.kind) else {
+            stoppedAtUnknownRecord = true
             return try judgeTorn(claimed: claimed, "unknown record type \(record.kind)")
         }
         if kind == .crc {
