@@ -59,6 +59,8 @@ package struct Executor: Sendable {
         case done
         /// The same, with what it changed as it was and as it is.
         case changed(from: String, to: String)
+        /// A member was started with the installed binary, because its pinned one is lost.
+        case replacedBinary(String)
         case found(Finding)
         /// The cluster does not do it now; it will be asked again.
         case notYet(String)
@@ -394,9 +396,12 @@ package struct Executor: Sendable {
         }
         try ports.probe([member.slot])
         try stamp(name, record)
-        let program = try programs.path(of: launch, in: record)
+        let executable = try await binary(for: name, launch, record)
         if found == .intact, !launch.isEmbedded {
-            try await verifyWAL(of: name, binary: program, record)
+            try await verifyWAL(of: name, binary: executable.path, record)
+        }
+        if let pinned = executable.replacement?.pinned {
+            try changeMembers(&record) { $0.replaceBinary(launch.sha256, with: pinned, of: name) }
         }
         try adoptNext(name, &record)
         // `prepareJoin` set its launch in memory only: this saves it and renews the copies.
@@ -406,7 +411,7 @@ package struct Executor: Sendable {
             try change(&record) { $0.update(name) { $0.launched = true } }
         }
         let process = try runtime.start(
-            program,
+            executable.path,
             // Where things are now, wherever they were at the first start.
             launch.arguments + [
                 "--data-dir=\(files.data)", "--initial-cluster-state=\(state.rawValue)",
@@ -414,6 +419,7 @@ package struct Executor: Sendable {
             data: files.data,
             log: files.log
         )
+        if let message = executable.replacement?.message { return .replacedBinary(message) }
         return .changed(from: "no process", to: "process \(process)")
     }
 

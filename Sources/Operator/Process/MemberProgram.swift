@@ -167,7 +167,8 @@ package final class MemberProgram: ProgramStore {
             "the pinned copy of the member binary is missing or corrupt, and \(source) is no "
                 + "longer the same binary",
             at: path,
-            remedy: "put the binary with SHA-256 \(pinned.sha256) at this path"
+            remedy: "put the binary with SHA-256 \(pinned.sha256) at this path, or switch to the "
+                + "installed one with `etcd-operator rollout restart`"
         )
     }
 
