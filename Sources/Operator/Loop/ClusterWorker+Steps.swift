@@ -40,7 +40,9 @@ extension ClusterWorker {
                 reporter.note(error)
                 if case .purge(let data) = step { observer.passOver(trash: data) }
                 guard case .start(let member, _) = step else { return waiting }
-                observer.countFailure(member, ExitCause(error), isFirst: isFirst)
+                let cause = ExitCause(error)
+                if cause.saysDataIsLost { reporter.tell(.warning, cause.reason, error.description) }
+                observer.countFailure(member, cause, isFirst: isFirst)
                 continue
             }
             if let known { record = .read(known) }
@@ -73,6 +75,9 @@ extension ClusterWorker {
             return
         case .found(let finding): observer.note(finding)
         case .changed(let before, let after): change = StepChange(before: before, after: after)
+        case .replacedBinary(let message):
+            reporter.tell(.warning, "BinaryReplaced", message)
+            change = StepChange(before: "no process", after: message)
         case .done: break
         }
         if case .start(let member, _) = step, !isFirst { observer.countRestart(member) }
@@ -139,6 +144,7 @@ extension ExitCause {
             switch error.code {
             case .portInUse: .portInUse(error.description)
             case .binaryMissing: .binaryMissing(error.description)
+            case .damaged: .corruption(error.description)
             case .foreign: .dataLocked(error.description)
             default: .failed(code: -1, lastWords: error.description)
             }

@@ -233,7 +233,7 @@ extension Executor {
         let work = "\(workPlace)/\(clocks.wallNow().fileName)"
         var etcd: String?
         if let launch = member.launch, !launch.isEmbedded {
-            etcd = try programs.path(of: launch, in: record)
+            etcd = try await binary(for: member.name, launch, record).path
         }
         let copy = SurvivorCopy(folder: work, data: work + "/data", name: member.name, etcd: etcd)
         var salvaged: Recovery.Salvaged
