@@ -154,6 +154,23 @@ import Testing
         #expect(try desk.directory.memberNames() == ["orders-3"])
     }
 
+    @Test func `the lost revisions are saved together with the new incarnation`() async throws {
+        let desk = try Desk()
+        let lost = MemberStatus(
+            name: "orders-2",
+            since: Timestamp(seconds: 0),
+            revision: 90,
+            slot: 2,
+            clientURL: "",
+            peerURL: ""
+        )
+        try desk.directory.save(ClusterStatus(members: [lost]))
+        for step in [Step.chooseSurvivor, .salvage, .buildSeed] { try await desk.run(step) }
+        let loss = try #require(try desk.directory.record()?.lastDataLoss)
+        #expect(loss.incarnation == 2 && loss.source == "member orders-1")
+        #expect(loss.highestRevision == 90 && loss.recoveredRevision == 5)
+    }
+
     @Test func `rule 19: whose data was found wrong is the source only if nobody else is left`()
         async throws
     {

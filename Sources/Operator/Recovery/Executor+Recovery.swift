@@ -343,7 +343,10 @@ extension Executor {
         )
     }
 
-    func buildSeed(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+    func buildSeed(
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
         guard let source = record.recovery?.source, let salvaged = content(of: record),
             let (member, clusterID) = record.seed(of: source),
             let survivor = record.member(source.survivor),
@@ -390,6 +393,14 @@ extension Executor {
             if let outcome = try goOnWithSurvivor(&record, error) { return outcome }
             throw error
         }
+        // An unreadable status only lowers what is known to be lost.
+        let status = try? directory.status()
+        let loss = record.lossOfRecovery(
+            status: status,
+            backups: seen.backups,
+            at: clocks.wallNow()
+        )
+        if let loss { next.lastDataLoss = loss }
         let successor = next
         let before = record.clusterID
         try changeMembers(&record) { $0 = successor }

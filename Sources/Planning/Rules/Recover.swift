@@ -47,7 +47,13 @@ func recover(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             + "revision \(recovery.salvaged?.revision ?? 0) in term "
             + "\(recovery.source?.lastTerm ?? 0)"
         return .act([.beginRestore(prepared)], because: why, .recovering)
-    case .retiring: return .act([.retireOld], because: recovery.why, .recovering)
+    case .retiring:
+        // Reported before the last step, so that a crash can repeat the event but not skip it.
+        if let loss = record.lastDataLoss, loss.incarnation == record.incarnation {
+            let reason = loss.lostRevisions > 0 ? "WritesLost" : "WritesPossiblyLost"
+            findings.note(.degraded, reason, loss.summary)
+        }
+        return .act([.retireOld], because: recovery.why, .recovering)
     }
 }
 

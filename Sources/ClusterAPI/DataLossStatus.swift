@@ -1,0 +1,85 @@
+/// What a recovery from a lost majority, or a restore after a total loss, is known to have lost.
+package struct DataLossStatus: Hashable, Sendable, Codable {
+    /// The incarnation that started with the recovered data.
+    package var incarnation: Int
+    /// When that incarnation replaced the previous one.
+    package var time: Timestamp
+    /// The surviving member or the backup that the data came from.
+    package var source: String
+    /// A lower bound: the operator only samples the revision.
+    package var highestRevision: Int64
+    package var highestRevisionTime: Timestamp?
+    /// Before the revision was bumped.
+    package var recoveredRevision: Int64
+    /// The recovered data has every write that was acknowledged before this time.
+    package var recoveredTime: Timestamp?
+    /// From `recoveredTime` to `highestRevisionTime`; nil unless both are known.
+    package var seconds: Int64?
+
+    package init(
+        incarnation: Int,
+        time: Timestamp,
+        source: String,
+        highest: (revision: Int64, time: Timestamp?),
+        recovered: (revision: Int64, time: Timestamp?)
+    ) {
+        self.incarnation = incarnation
+        self.time = time
+        self.source = source
+        recoveredRevision = recovered.revision
+        recoveredTime = recovered.time
+        highestRevision = max(highest.revision, recovered.revision)
+        guard highest.revision > recovered.revision else { return }
+        highestRevisionTime = highest.time
+        if let start = recovered.time, let end = highest.time, start <= end {
+            seconds = end.seconds - start.seconds
+        }
+    }
+
+    /// A lower bound, like `highestRevision`.
+    package var lostRevisions: Int64 { highestRevision - recoveredRevision }
+
+    /// The text of the event.
+    package var summary: String {
+        var text = "recovered revision \(recoveredRevision) from \(source)"
+        if let recoveredTime {
+            text += ", complete up to \(Timestamp(seconds: recoveredTime.seconds))"
+        }
+        guard lostRevisions > 0 else {
+            return "\(text); no higher revision was observed, but any later writes are lost"
+        }
+        text += "; the cluster had reached at least revision \(highestRevision)"
+        if let highestRevisionTime {
+            text += " by \(Timestamp(seconds: highestRevisionTime.seconds))"
+        }
+        if let seconds { text += " (\(seconds)s later)" }
+        let lost = lostRevisions == 1 ? "1 revision is" : "\(lostRevisions) revisions are"
+        return "\(text), so at least \(lost) lost"
+    }
+}
+
+extension DataLossStatus {
+    static let fields: [StatusField] = [
+        StatusField(
+            "status.lastDataLoss",
+            .object,
+            "Writes lost in the last recovery from a lost majority or restore after a total loss."
+        ),
+        field("incarnation", .integer, "Incarnation that started with the recovered data."),
+        field("time", .time, "Time of the recovery."),
+        field("source", .text, "Surviving member or backup that the data came from."),
+        field("highestRevision", .integer, "The cluster had reached at least this revision."),
+        field("highestRevisionTime", .time, "Time at which the highest revision was observed."),
+        field("recoveredRevision", .integer, "Revision that was recovered, before it was bumped."),
+        field("recoveredTime", .time, "The recovered data has every write before this time."),
+        field("seconds", .integer, "Seconds from recoveredTime to highestRevisionTime."),
+    ]
+
+    private static func field(
+        _ name: String,
+        _ kind: StatusField.Kind,
+        _ summary: String
+    ) -> StatusField {
+        StatusField("status.lastDataLoss.\(name)", kind, summary)
+    }
+}
