@@ -16,6 +16,8 @@ import Testing
         private static let snapshot = [UInt8](repeating: 7, count: 512)
 
         let disk = MemoryDisk()
+        /// What every snapshot is found to have.
+        var traits = DatabaseTraits()
         private let folder: TemporaryDirectory
         private let state: StateDirectory
         private let directory: ClusterDirectory
@@ -155,7 +157,7 @@ import Testing
                 of: Sample.name,
                 in: state,
                 clocks: .machine,
-                tools: CopyingTools(disk: disk),
+                tools: CopyingTools(disk: disk, found: traits),
                 programs: FakePrograms(),
                 snapshots: FakeSnapshots()
             )
@@ -208,6 +210,9 @@ import Testing
     /// Takes what the file `content` of a data directory holds for all of it.
     private struct CopyingTools: RecoveryTools {
         let disk: MemoryDisk
+        let found: DatabaseTraits
+
+        func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { found }
 
         func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
             #expect(copy.etcd == nil)
@@ -256,6 +261,76 @@ import Testing
             $0.cluster = "orders-2"
         }
         #expect(answer.contains("backup latest of default/orders-2 not found"))
+    }
+
+    /// The source of a restore of data with these traits, or why it is refused.
+    private func restore(
+        _ traits: DatabaseTraits,
+        id: String = "back",
+        _ change: (inout ClusterRecord) -> Void = { _ in }
+    ) async throws -> String {
+        let desk = try Desk { record in
+            record.uid = "u0"
+            record.phase = id == formerLife ? .planned : .bootstrapped
+            change(&record)
+        }
+        desk.traits = traits
+        try desk.store("full-1")
+        return try await desk.fetch { $0.id = id }
+    }
+
+    @Test(arguments: ["back", "data-loss-1", formerLife])
+    func `embedded members get data with authentication only with consent`(id: String) async throws
+    {
+        let secured = DatabaseTraits(isAuthEnabled: true)
+        let refusal = try await restore(secured, id: id)
+        #expect(refusal.contains("backup full-1 has authentication enabled"))
+        #expect(refusal.contains("spec.auth.allowUnauthenticated"))
+        let allowed = try await restore(secured, id: id) {
+            $0.accepted.spec.auth.allowsUnauthenticated = true
+        }
+        #expect(allowed == "backup full-1")
+    }
+
+    @Test func `engine type etcd protects the data only once no member is embedded`() async throws {
+        let secured = DatabaseTraits(isAuthEnabled: true)
+        let etcd = ClusterSpec.Engine.etcd(version: nil, binary: "/bin/etcd")
+        let switched = try await restore(secured) { $0.accepted.spec.engine = etcd }
+        #expect(switched == "backup full-1")
+        let switching = try await restore(secured) { record in
+            record.accepted.spec.engine = etcd
+            record.members[0].launch = LaunchRecord(
+                program: "member-00/member",
+                sha256: "00",
+                arguments: ["--compatibility=3.5"]
+            )
+        }
+        #expect(switching.contains("has authentication enabled"))
+    }
+
+    @Test func `a recovery from a survivor gets the store's newer writes without consent`()
+        async throws
+    {
+        let source = try await restore(DatabaseTraits(isAuthEnabled: true), id: "data-loss-1") {
+            $0.recovery = Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))
+        }
+        #expect(source == "backup full-1")
+    }
+
+    @Test func `a storage version that the engine cannot open is refused`() async throws {
+        let newest = DatabaseTraits(storageVersion: EtcdVersion(3, 7))
+        let refusal = try await restore(newest)
+        #expect(refusal.contains("storage version 3.7") && refusal.contains("etcd 3.5"))
+        try newest.checkVersion(of: "a.db", engine: EtcdVersion(3, 7, 1))
+        let common = try await restore(DatabaseTraits(storageVersion: EtcdVersion(3, 6)))
+        #expect(common == "backup full-1")
+    }
+
+    @Test func `a failed fetch records the generation that it tried`() async throws {
+        let desk = try Desk { $0.accepted.metadata.generation = 4 }
+        _ = try await desk.fetch { $0.id = "back" }
+        let prepared = try desk.prepared()
+        #expect(prepared.failures == 1 && prepared.generation == 4)
     }
 
     @Test func `a cluster that the store has never seen begins with nothing`() async throws {

@@ -78,7 +78,8 @@ package struct RestoreJob: Sendable {
         let lock = try place.hold("another process is already preparing a restore")
         defer { lock.release() }
         var prepared = PreparedRestore(wanted, tried: clocks.wallNow())
-        if let last = cluster.preparedRestore(), last.answers(wanted),
+        let last = cluster.preparedRestore()
+        if let last, last.answers(wanted),
             // What failed when data was lost before says nothing about this time.
             prepared.tried.since(last.tried) < .seconds(3600)
         {
@@ -90,6 +91,8 @@ package struct RestoreJob: Sendable {
         } catch {
             drop(prepared)
             prepared.failure = error.description
+            // A spec edit restarts the backoff.
+            if last?.generation != prepared.generation { prepared.failures = 0 }
             prepared.failures += 1
             try save(prepared)
             throw error
@@ -116,6 +119,7 @@ package struct RestoreJob: Sendable {
         _ prepared: inout PreparedRestore
     ) async throws(OperatorError) {
         let record = try cluster.record()
+        prepared.generation = record?.accepted.metadata.generation
         place.tell("locating the restore source")
         let (source, past) = try RestoreSearch(state, cluster).source(of: wanted, record)
         if case .nothing = source { return }
@@ -154,8 +158,38 @@ package struct RestoreJob: Sendable {
             facts = try await snapshots.facts(of: path)
             prepared.source = "\(target.name), based on \(backup.name)"
         }
+        try await checkEngine(canServe: path, prepared)
         prepared.revision = facts.hashRevision
         prepared.snapshot = "restore/\(name)"
+    }
+
+    /// Refuses a snapshot that the engine would serve without authentication, or could not open.
+    private func checkEngine(
+        canServe path: String,
+        _ prepared: PreparedRestore
+    ) async throws(OperatorError) {
+        let traits = try await tools.traits(of: path)
+        // The spec may have changed during the download.
+        guard traits.isAuthEnabled || traits.needsRecentEngine, let record = try cluster.record()
+        else { return }
+        let spec = record.accepted.spec
+        // A recovery in progress continues with the survivor's copy of the same data, so refusing
+        // the newer writes in the store would only lose them.
+        if record.recovery == nil || !prepared.id.hasPrefix(dataLoss) {
+            try traits.checkAuthentication(of: prepared.source, spec, record)
+        }
+        guard traits.needsRecentEngine else { return }
+        // The first restored member runs the binary of any one of the present members.
+        var binaries: [String] = []
+        for member in record.members {
+            guard let launch = member.lastGood ?? member.launch else { continue }
+            binaries.append(try programs.path(of: launch, in: record))
+        }
+        if binaries.isEmpty { binaries = [programs.path(of: spec.engine)] }
+        for binary in binaries {
+            let engine = try await programs.version(of: binary)
+            try traits.checkVersion(of: prepared.source, engine: engine)
+        }
     }
 
     /// Removes what earlier tries have left. A restore may begin at any moment with what was
