@@ -81,6 +81,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     package var failure: String?
     package var tried: Timestamp
     package var failures = 0
+    /// The generation of the spec when this attempt started; nil if unknown.
+    package var generation: Int64?
 
     package init(_ wanted: ClusterSpec.Restore, tried: Timestamp) {
         id = wanted.id
@@ -111,6 +113,19 @@ extension ClusterSpec.Restore {
 extension ClusterRecord {
     package func hasRestored(_ id: String) -> Bool {
         restores?.contains { $0.id == id } ?? false
+    }
+
+    /// Why a pending restore prevents an undo, and what to do instead; nil if none is pending.
+    ///
+    /// - Parameter declared: The spec's `restore`.
+    package func obstacleToUndo(declared: ClusterSpec.Restore?) -> String? {
+        if let running = recovery?.restore {
+            return "restore \(running.id) is still in progress; wait for it with `etcd-operator "
+                + "rollout status \(cluster.argument)`, then undo it"
+        }
+        guard let declared, !hasRestored(declared.id) else { return nil }
+        return "restore \(declared.id) has not replaced any data yet; to cancel it, remove "
+            + "spec.restore from \(source)"
     }
 
     /// The backup that the last restore went on from, for the week in which somebody may think
@@ -239,6 +254,9 @@ package func restoreToPrepare(_ seen: Observation) -> ClusterSpec.Restore? {
         return isTurn && since >= .zero && since < .seconds(10) ? nil : wanted
     }
     guard prepared.failure != nil else { return nil }
+    // The edit may have corrected the cause, such as the store's location.
+    let isEdited = prepared.generation.map { $0 != seen.generation } ?? false
+    if isEdited, since >= .seconds(1) { return wanted }
     // Ten seconds, then twenty, up to five minutes: somebody may be waiting.
     let pause = Duration.seconds(min(300, 10 << min(prepared.failures - 1, 5)))
     return since < .zero || since >= pause ? wanted : nil
@@ -255,7 +273,7 @@ package func hasLeftOverSnapshot(_ seen: Observation) -> Bool {
 }
 
 /// Nobody has asked for the restore with this id. One life's have the names of another's.
-private func isAutomatic(_ id: String) -> Bool { id == formerLife || id.hasPrefix(dataLoss) }
+func isAutomatic(_ id: String) -> Bool { id == formerLife || id.hasPrefix(dataLoss) }
 
 /// What is done before a restore begins.
 func preparation(of wanted: ClusterSpec.Restore) -> String {
@@ -279,7 +297,8 @@ extension Observation {
 
     /// What the status says of restores; nil where there was none.
     var restoreStatus: RestoreStatus? {
-        if let wanted = wantedRestore(self) {
+        // Checking a new cluster's store is not a restore until it finds a backup and starts one.
+        if let wanted = wantedRestore(self), wanted.id != formerLife {
             let known = prepared?.answers(wanted) == true ? prepared : nil
             let failure = known?.failure
             return RestoreStatus(

@@ -249,6 +249,57 @@ import Testing
         #expect(plan(asked).steps.first == .begin && restoreToPrepare(asked) == nil)
     }
 
+    @Test func `an unreachable store of a new cluster is not reported as a restore`() throws {
+        var seen = Self.new()
+        let question = try #require(restoreToPrepare(seen))
+        #expect(plan(seen).notes.map(\.reason) == ["CheckingBackupStore"])
+        seen.prepared = Self.prepared(question, failures: 1)
+        let reported = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(reported.restore == nil)
+        #expect(reported.condition(.ready)?.reason == "BootstrapBlocked")
+        #expect(reported.conditions.allSatisfy { !$0.message.contains(formerLife) })
+    }
+
+    @Test func `any spec edit ends the backoff of a failed fetch`() throws {
+        var seen = Self.new()
+        let question = try #require(restoreToPrepare(seen))
+        var failed = Self.prepared(question, failures: 9)
+        failed.generation = seen.generation
+        seen.prepared = failed
+        #expect(restoreToPrepare(Self.later(2, seen)) == nil)
+        seen.generation += 1
+        #expect(restoreToPrepare(Self.later(2, seen)) == question)
+    }
+
+    @Test func `a restore cannot be undone before it has finished`() {
+        let wanted = Self.spec { _ in }
+        var record = Orders.record(.bootstrapped)
+        #expect(record.obstacleToUndo(declared: wanted)?.contains("remove spec.restore") == true)
+        let running = Self.restoring(.salvaging).known
+        #expect(running.obstacleToUndo(declared: wanted)?.contains("in progress") == true)
+        record.restores = [
+            RestoreRecord(id: "back", begun: Orders.now.wall, source: "", revision: 4)
+        ]
+        #expect(record.obstacleToUndo(declared: wanted) == nil)
+    }
+
+    @Test func `ignored authentication is a condition that leaves the cluster ready`() {
+        var seen = Orders.healthy()
+        func report(after previous: ClusterStatus? = nil) -> ClusterStatus {
+            status(of: seen, plan: plan(seen), failure: nil, previous: previous)
+        }
+        seen.isAuthenticationIgnored = true
+        let warned = report()
+        #expect(warned.condition(.authenticationEnforced)?.reason == "AuthenticationIgnored")
+        #expect(warned.condition(.ready)?.status == .true)
+        seen.spec.auth.allowsUnauthenticated = true
+        #expect(report().condition(.authenticationEnforced)?.reason == "UnauthenticatedAllowed")
+        seen.isAuthenticationIgnored = nil
+        #expect(report(after: warned).condition(.authenticationEnforced)?.status == .false)
+        seen.isAuthenticationIgnored = false
+        #expect(report(after: warned).condition(.authenticationEnforced) == nil)
+    }
+
     @Test func `a new cluster does not ask where it shall begin with nothing, or has no store`() {
         #expect(plan(Self.new(.never)).steps.first == .begin)
         var seen = Self.new()

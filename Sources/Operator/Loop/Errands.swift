@@ -26,7 +26,13 @@ struct Errands {
     private var logBegun = Duration.zero
     private var logPause = Duration.seconds(1)
     /// What is being fetched for a restore, and whether somebody has ended that.
-    private var fetch: (wanted: ClusterSpec.Restore, isEnded: Bool)?
+    private var fetch:
+        (wanted: ClusterSpec.Restore, store: ClusterSpec.Backup.Store, isEnded: Bool)?
+    /// The generation of the spec at the last reconcile.
+    private var generation: Int64?
+
+    /// The value of `notBefore` while a job of that kind is running.
+    private static let running = Duration.seconds(Int64.max)
 
     init(directory: ClusterDirectory, fleet: Fleet) {
         self.directory = directory
@@ -35,22 +41,28 @@ struct Errands {
 
     /// What is to be begun now. Until its end nothing else of its kind is.
     mutating func begin(_ seen: Observation, at now: Duration) -> [BackupErrand] {
+        if generation != seen.generation {
+            // The edit may have corrected the cause of a failure, so no backoff outlasts it.
+            generation = seen.generation
+            notBefore = notBefore.filter { $0.value == Errands.running }
+            silentFetches = 0
+        }
         var begun: [BackupErrand] = []
         for errand in backupErrands(seen) where notBefore[errand.kind] ?? now <= now {
             guard fleet.begin(errand.kind, of: directory.name, at: now) else { continue }
-            notBefore[errand.kind] = .seconds(Int64.max)
+            notBefore[errand.kind] = Errands.running
             if case .follow = errand { logBegun = now }
-            if case .fetch(let wanted) = errand { fetch = (wanted, false) }
+            if case .fetch(let wanted) = errand { fetch = (wanted, seen.spec.backup.store, false) }
             begun.append(errand)
         }
         return begun
     }
 
-    /// Whether what is fetched is to be ended, since another restore is wanted by now: it may be
-    /// large, or never come. True once.
+    /// Whether to cancel the fetch because the spec now names another restore or another store: it
+    /// may be large, or never finish. True once.
     mutating func endsFetching(_ seen: Observation) -> Bool {
         guard let fetch, !fetch.isEnded, let wanted = restoreWithSnapshot(seen),
-            wanted != fetch.wanted
+            wanted != fetch.wanted || seen.spec.backup.store != fetch.store
         else { return false }
         self.fetch?.isEnded = true
         return true

@@ -32,7 +32,13 @@ func beginRestore(
     _ findings: inout Findings
 ) -> Plan? {
     guard let prepared = seen.fetched(for: wanted) else {
-        findings.note(.underway, "RestorePreparing", preparation(of: wanted))
+        let reason = wanted.id == formerLife ? "CheckingBackupStore" : "RestorePreparing"
+        findings.note(.underway, reason, preparation(of: wanted))
+        return nil
+    }
+    if let failure = prepared.failure, wanted.id == formerLife {
+        let what = "cannot bootstrap until existing backups are ruled out or restored"
+        findings.note(.unmet, "BootstrapBlocked", "\(what): \(failure)")
         return nil
     }
     if let failure = prepared.failure {
