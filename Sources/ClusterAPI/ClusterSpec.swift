@@ -103,6 +103,8 @@ package struct ClusterSpec: Hashable, Sendable {
     package struct Auth: Hashable, Sendable {
         /// A file with the name and password of a user who may do everything; nil: it is nobody.
         package var credentialsFile: String?
+        /// True: restored data that has authentication enabled may be served without it.
+        package var allowsUnauthenticated: Bool?
 
         package init() {}
     }

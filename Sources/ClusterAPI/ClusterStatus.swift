@@ -35,6 +35,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var restores: [RestoreStatus]?
     /// The warnings that `validate` gives for the spec; nil if there are none.
     package var warnings: [String]?
+    /// Nil if the cluster was never recovered from a lost majority or a total loss.
+    package var lastDataLoss: DataLossStatus?
 
     package init(
         phase: String = "Pending",

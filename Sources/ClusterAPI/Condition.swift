@@ -19,6 +19,8 @@ package struct Condition: Hashable, Sendable, Codable {
         case backupHealthy = "BackupHealthy"
         /// What can be gone back to was restored and compared.
         case restoreDrillPassed = "RestoreDrillPassed"
+        /// Present, and false, only while members ignore the authentication in their data.
+        case authenticationEnforced = "AuthenticationEnforced"
     }
 
     package enum Status: String, CaseIterable, Hashable, Sendable, Codable {

@@ -79,6 +79,7 @@ extension EtcdCluster {
         "spec.network.address": .surge,
         "spec.network.basePort": .surge,
         "spec.auth.credentialsFile": .live,
+        "spec.auth.allowUnauthenticated": .live,
         "spec.healing.unhealthyAfter": .live,
         "spec.healing.replaceAfter": .live,
         "spec.healing.learnerTimeout": .live,

@@ -245,6 +245,13 @@ extension EtcdCluster {
                 + "user after `etcdctl auth enable`; without it, the operator can only start and "
                 + "monitor such members. Update the file immediately after changing the password."
         ),
+        .boolean(
+            "spec.auth.allowUnauthenticated",
+            optional: \.spec.auth.allowsUnauthenticated,
+            "If true, data that has authentication enabled may be restored into members that do "
+                + "not enforce it, as embedded members do not. Any client can then read and write "
+                + "every key. Otherwise such a restore is refused, even an automatic one."
+        ),
         .duration(
             "spec.healing.unhealthyAfter",
             \.spec.healing.unhealthyAfter,

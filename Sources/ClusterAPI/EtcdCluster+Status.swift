@@ -1,7 +1,7 @@
 extension EtcdCluster {
     /// What the operator reports of a cluster, group by group.
     static let statusFields: [StatusField] = [
-        overview, conditions, members, work,
+        overview, conditions, members, work, DataLossStatus.fields,
         restore(StatusField("status.restore", .object, "Status of the most recent spec.restore.")),
         restore(
             StatusField(
@@ -255,6 +255,11 @@ extension EtcdCluster {
         StatusField("status.members.version", .text, "etcd version reported by the member."),
         StatusField("status.members.dbSize", .integer, "Size of the member's database, in bytes."),
         StatusField("status.members.revision", .integer, "Latest revision on the member."),
+        StatusField(
+            "status.members.revisionTime",
+            .time,
+            "Time at which the member was last found healthy at a new revision."
+        ),
         StatusField(
             "status.members.slot",
             .integer,

@@ -30,6 +30,8 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     package var version: String?
     package var dbSize: Int64?
     package var revision: Int64?
+    /// When the member was last found healthy at a new revision.
+    package var revisionTime: Timestamp?
     /// Which of the cluster's port pairs the member uses.
     package var slot: Int
     package var restarts: Int

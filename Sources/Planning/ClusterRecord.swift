@@ -52,6 +52,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var recovery: Recovery?
     /// Every restore that was ever begun, oldest first; nil: none.
     package var restores: [RestoreRecord]?
+    /// What the last recovery, or restore after a total loss, has lost; nil if there was none.
+    package var lastDataLoss: DataLossStatus?
     /// The uids of clusters that had this name here before it and were deleted, or that it has gone
     /// on from; nil: none. Whoever gets the name next does not begin with their backups.
     package var predecessors: [String]?

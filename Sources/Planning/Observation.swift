@@ -63,6 +63,8 @@ package struct Observation: Hashable, Sendable {
     package var fetching: String?
     /// What was fetched for a restore; nil: nothing.
     package var prepared: PreparedRestore?
+    /// Embedded members serve data that has authentication enabled; nil if unknown.
+    package var isAuthenticationIgnored: Bool?
     /// A step that was begun and goes on beside the passes.
     package var underWay: Step?
     /// Why the machine's processes could not be listed; nil when they could.

@@ -30,6 +30,7 @@ package func status(
     status.restore = seen.restoreStatus
     status.restores = seen.restoreHistory
     status.warnings = seen.specWarnings.isEmpty ? nil : seen.specWarnings
+    status.judgeAuthentication(seen)
     status.judge(.backupHealthy, seen.backups.map(seen.backupHealth), at: seen.now.wall)
     status.judge(.restoreDrillPassed, seen.drillHealth, at: seen.now.wall)
     // Without another comparison the last one stands.
@@ -92,6 +93,7 @@ private func describe(
 ) {
     let serving = seen.serving
     status.incarnation = record.incarnation
+    status.lastDataLoss = record.lastDataLoss
     status.replicas = record.members.count
     status.readyReplicas = serving.count { member in
         !member.probe.isLearner && record.member(member.name)?.isVoter == true
@@ -142,6 +144,7 @@ private func describe(
     status.version = observed.probe.version ?? old?.version
     status.dbSize = observed.probe.dbSize ?? old?.dbSize
     status.revision = observed.probe.revision ?? old?.revision
+    status.revisionTime = observed.revisionTime(after: old, at: seen.now.wall)
     status.restarts = observed.restarts
     status.processID = observed.processID
     return status

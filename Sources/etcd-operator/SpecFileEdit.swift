@@ -52,13 +52,16 @@ struct SpecFileEdit: ParsableArguments {
             print("\(name.argument) unchanged: \(change)")
             return
         }
+        var location = ": \(edit.place)"
+        // After a source, which may be a file itself, a bare location would read as part of it.
+        if case .restore = change { location = " (spec.restore in \(edit.place))" }
         guard !dryRun else {
-            print("\(name.argument) would be \(story(edit)): \(edit.place)")
+            print("\(name.argument) would be \(story(edit))\(location)")
             print(changedLines(from: replacement.text, to: edit.bytes), terminator: "")
             return
         }
         try replacement.write(edit.bytes)
-        print("\(name.argument) \(story(edit)): \(edit.place)")
+        print("\(name.argument) \(story(edit))\(location)")
         guard OperatorPresence(directory).processID == nil else { return }
         Terminal.standardError.write("No operator is running; the edit applies when one starts.\n")
     }

@@ -132,6 +132,14 @@ import Testing
         status.restore = restore
         status.restores = [restore]
         status.warnings = ["w"]
+        status.members[0].revisionTime = noon
+        status.lastDataLoss = DataLossStatus(
+            incarnation: 2,
+            time: noon,
+            source: "s",
+            highest: (2, noon),
+            recovered: (1, noon)
+        )
         var seen: [FieldPath] = []
         compare(FieldTree(encoding: status), at: FieldPath(["status"]), &seen)
         let known = EtcdCluster.schema.status.map(\.path)

@@ -83,6 +83,8 @@ import Testing
             \(two)
               restore:
                 id: a
+                to:
+                  revision: 5
                 from:
                   backup: latest # of the other
                   cluster: other

@@ -58,6 +58,23 @@ extension RunningMembers {
             try file.write([byte ^ 1], at: offset)
         }
 
+        @Test func `inspect reports authentication and the storage version`() async throws {
+            try makeDatabase("plain.db")
+            let plain = try await run("inspect", "plain.db", "-w", "json")
+            #expect(plain.output == #"{"authentication":"disabled","storageVersion":""}"# + "\n")
+            let backend = MemoryBackend()
+            var batch = WriteBatch(number: 1)
+            batch.writes = [
+                .init(bucket: .auth, key: Array("authEnabled".utf8), value: [1]),
+                .init(bucket: .meta, key: MetaKey.storageVersion, value: Array("3.7.0".utf8)),
+            ]
+            try backend.commit(batch)
+            let file = try FileDisk().open(path("auth.db"), .create)
+            _ = try SnapshotFile.write(try backend.openView(), to: file)
+            file.close()
+            #expect(try await run("inspect", "auth.db").output == "enabled, 3.7.0\n")
+        }
+
         @Test func `a database is restored once it is said that it has no checksum`() async throws {
             try makeDatabase("bare.db")
             let refused = try await run("snapshot", "restore", "bare.db", "--data-dir", "d")

@@ -1,13 +1,17 @@
 package import ClusterAPI
+import NIOPosix
 package import Planning
 
 /// Judges a changed spec before it is accepted: one that asks a running cluster for what it cannot
 /// do changes nothing, and the spec accepted last stays in force.
 package struct Admission: Sendable {
     private let programs: any ProgramStore
+    private let cluster: any Members
 
-    package init(programs: any ProgramStore) {
+    /// - Parameter members: Nil: reach them over the network.
+    package init(programs: any ProgramStore, members: (any Members)? = nil) {
         self.programs = programs
+        cluster = members ?? EtcdMembers(group: MultiThreadedEventLoopGroup.singleton)
     }
 
     /// Why a cluster does not get a spec; empty when it may.
@@ -31,6 +35,15 @@ package struct Admission: Sendable {
                 transition.program = .unusable(error.description)
             }
         }
-        return EtcdCluster.schema.problems(of: transition)
+        var problems = EtcdCluster.schema.problems(of: transition)
+        if wanted.isEmbedded, !old.isEmbedded,
+            await cluster.requiresAuthentication(at: record.voters.map(\.clientURL))
+        {
+            let path = "spec.engine.type"
+            problems.append(
+                SpecProblem(severity: .error, path: path, message: embeddedCannotJoin, mark: nil)
+            )
+        }
+        return problems
     }
 }

@@ -46,6 +46,7 @@ package actor ClusterWorker {
     /// Nil where nobody does it.
     private let backupWork: (any BackupWork)?
     private var errands: Errands
+    var authenticationCheck = AuthenticationCheck()
     /// A step that takes long is carried out beside the passes, so that what ends meanwhile is
     /// started again and orders are obeyed.
     var underWay: (step: Step, reason: String, change: StepChange)?
@@ -77,7 +78,7 @@ package actor ClusterWorker {
         self.observer = observer
         errands = Errands(directory: directory, fleet: observer.fleet)
         self.executor = executor
-        admission = Admission(programs: executor.programs)
+        admission = Admission(programs: executor.programs, members: executor.members)
         self.planner = planner
         self.catalog = catalog
         self.clocks = clocks
@@ -218,6 +219,7 @@ package actor ClusterWorker {
             seen.record = record
         }
         seen.specWarnings = declared.declaration.warnings.map { $0.described(in: declared.file) }
+        if plan.steps.isEmpty { seen.isAuthenticationIgnored = await isAuthenticationIgnored(seen) }
         reporter.update(seen, plan, failure)
         reporter.update(specs.backups(of: name), seen)
         runErrands(seen)

@@ -250,7 +250,7 @@ package struct Executor: Sendable {
         case .salvage: return try await salvage(&record, seen)
         case .buildSeed:
             defer { ports.reserve(record) }
-            return try await buildSeed(&record)
+            return try await buildSeed(&record, seen)
         case .retireOld:
             defer { ports.reserve(record) }
             return try retireOld(&record)

@@ -11,6 +11,9 @@ package protocol Members: Sendable {
     /// Asks members of somebody else's how they are, and tells them nothing of who asks.
     func greet(_ urls: [String]) async -> [Probe]
 
+    /// Whether the first of these members that can decide it refuses a read without credentials.
+    func requiresAuthentication(at urls: [String]) async -> Bool
+
     /// The members as a quorum confirms them.
     func list(from url: String) async throws(MemberError) -> MemberList
 

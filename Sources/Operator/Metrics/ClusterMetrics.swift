@@ -79,7 +79,7 @@ package enum ClusterMetrics {
         return text
     }
 
-    private static let all = overview + backups + drills
+    private static let all = overview + backups + losses + drills
 
     private static let overview = [
         Metric("desired_members", "Number of voting members requested by the spec.") {
@@ -144,6 +144,21 @@ package enum ClusterMetrics {
         },
         Metric("recoverable_to_revision", "Latest revision that can be restored.") {
             one($0.status.backup?.recoverable?.to.revision)
+        },
+    ]
+
+    private static let losses = [
+        Metric("data_loss_timestamp_seconds", "Time of the last recovery from lost data.") {
+            one($0.status.lastDataLoss?.time.seconds)
+        },
+        Metric("data_loss_highest_revision", "Highest revision observed before that recovery.") {
+            one($0.status.lastDataLoss?.highestRevision)
+        },
+        Metric("data_loss_recovered_revision", "Revision that was recovered.") {
+            one($0.status.lastDataLoss?.recoveredRevision)
+        },
+        Metric("data_loss_window_seconds", "Time from the recovered to the highest revision.") {
+            one($0.status.lastDataLoss?.seconds)
         },
     ]
 

@@ -47,6 +47,10 @@ package struct MemberTools: RecoveryTools {
         )
     }
 
+    package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
+        try await DatabaseTraits.read(path, binary: programs.embeddedPath, runner: runner)
+    }
+
     private struct SalvageResult: Decodable {
         let revision: Int64
     }

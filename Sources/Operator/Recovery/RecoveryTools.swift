@@ -7,6 +7,9 @@ package protocol RecoveryTools: Sendable {
     /// - Returns: Where the snapshot is and its revision, without the bump.
     func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged
 
+    /// Reads a snapshot file or an embedded member's data directory, which may be in use.
+    func traits(of path: String) async throws(OperatorError) -> DatabaseTraits
+
     /// Makes the data directory of a cluster's only member.
     func restore(_ member: FirstMember) async throws(OperatorError)
 }

@@ -46,6 +46,13 @@ package struct SpecEdit: Hashable, Sendable {
             }
         }
 
+        /// Maps that `values` leaves empty, to be removed afterwards.
+        fileprivate var emptied: [(path: [String], value: ScalarValue?)] {
+            guard case .restore(let restore) = self, restore.time == nil, restore.revision == nil
+            else { return [] }
+            return [(path: [field, "to"], value: nil)]
+        }
+
         fileprivate func apply(to spec: inout ClusterSpec) {
             switch self {
             case .replicas(let count): spec.replicas = count
@@ -86,7 +93,10 @@ package struct SpecEdit: Hashable, Sendable {
         var mark = Mark(line: 1, column: 1)
         do throws(YAMLError) {
             let document = try SpecEdit.document(of: name, in: text, path)
-            for (path, value) in change.values {
+            // The last value stays last, because its place is reported.
+            var values = change.values
+            values.insert(contentsOf: change.emptied, at: values.count - 1)
+            for (path, value) in values {
                 let edit = try ScalarEdit(
                     of: edited,
                     setting: ["spec"] + path,

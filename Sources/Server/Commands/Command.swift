@@ -55,8 +55,8 @@ struct Command: Sendable {
     static let all: [Command] = [
         SnapshotCommands.status, SnapshotCommands.restore, SalvageCommand.salvage,
         PastCommand.snapshot, ContentCommands.get, ContentCommands.diff,
-        HashCommand.hashKV, CheckCommands.log, CheckCommands.store, CheckCommands.snapshot,
-        LogCommands.raiseCommit,
+        HashCommand.hashKV, InspectCommand.inspect, CheckCommands.log, CheckCommands.store,
+        CheckCommands.snapshot, LogCommands.raiseCommit,
     ]
 
     /// Runs what the arguments name; nil when they begin with a flag, and so are a member's.

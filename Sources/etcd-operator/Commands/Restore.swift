@@ -18,6 +18,9 @@ struct Restore: AsyncParsableCommand {
             cluster ID. The revision is raised above any that clients have seen. --undo restores \
             the saved data.
 
+            Embedded members do not enforce authentication, so restoring data that has it enabled \
+            requires spec.auth.allowUnauthenticated.
+
             With --only-prefix, this command instead restores the keys under one prefix as \
             ordinary writes to the running cluster, and deletes those that did not exist at that \
             point in time. Keys that have a lease or are written during the restore are skipped. \
@@ -179,17 +182,41 @@ struct Restore: AsyncParsableCommand {
         // What is not there is told before the file says it.
         let found = try find(goal, directory)
         let wanted = found?.wanted ?? goal.wanted
-        if plan { return try await explain(wanted, found, directory) }
+        let preflight = try await RestorePreflight(
+            of: wanted,
+            named: place(wanted),
+            backup: found?.backup,
+            in: directory
+        )
+        if plan {
+            try preflight.check(against: try directory.resource()?.spec ?? ClusterSpec())
+            return try await explain(wanted, found, directory)
+        }
         if let gap = found?.target?.gap { warn(of: gap) }
-        try file.set(.restore(wanted)) { _ in
-            "set to restore from \(place(wanted))"
+        // The file may have edits that the operator has not accepted yet.
+        try file.set(.restore(wanted)) { edit, _ in
+            if undo { try checkUndo(declared: edit.before.restore, in: directory) }
+            try preflight.check(against: edit.before)
+        } story: { _ in
+            let isPointInTime = wanted.time != nil || wanted.revision != nil
+            return "scheduled for restore \(isPointInTime ? "to" : "from") \(place(wanted))"
         }
     }
 
+    private func checkUndo(declared: ClusterSpec.Restore?, in directory: ClusterDirectory) throws {
+        guard let obstacle = try directory.record()?.obstacleToUndo(declared: declared) else {
+            return
+        }
+        throw CommandFailure(.unsafe, "cannot undo: \(obstacle)")
+    }
+
     private func place(_ wanted: ClusterSpec.Restore) -> String {
-        wanted.time.map { "\($0)" } ?? wanted.revision.map { "revision \($0)" }
-            ?? wanted.backup.map { "backup \($0)" } ?? wanted.file
-            ?? wanted.url.map { WebFile($0) { _ in }.place } ?? ""
+        if let time = wanted.time { return "\(time)" }
+        if let revision = wanted.revision { return "revision \(revision)" }
+        if let name = wanted.backup {
+            return name == "latest" ? "the latest backup" : "backup \(name)"
+        }
+        return wanted.file ?? wanted.url.map { WebFile($0) { _ in }.place } ?? ""
     }
 
     /// Chooses what the last restore replaced.
@@ -197,6 +224,7 @@ struct Restore: AsyncParsableCommand {
         _ wanted: inout ClusterSpec.Restore,
         in directory: ClusterDirectory
     ) throws {
+        try checkUndo(declared: try directory.resource()?.spec.restore, in: directory)
         guard let last = try directory.record()?.restores?.last else {
             throw CommandFailure(.notFound, "nothing to undo: \(directory.name) was never restored")
         }

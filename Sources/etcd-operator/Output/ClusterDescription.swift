@@ -20,7 +20,10 @@ struct ClusterDescription {
     }
 
     var text: String {
-        [heading, conditions, warnings, members, plan, backups, restores, spec, happenings]
+        [
+            heading, conditions, warnings, members, plan, backups, restores, dataLoss, spec,
+            happenings,
+        ]
             .filter { !$0.isEmpty }.joined(separator: "\n")
     }
 
@@ -115,6 +118,12 @@ struct ClusterDescription {
         if let underWay = backup.underWay { lines.append(inner.pair("In progress", underWay)) }
         if let message = backup.message { lines.append(inner.pair("Message", message)) }
         return layout.section("Backups", lines.joined())
+    }
+
+    private var dataLoss: String {
+        guard let loss = cluster.status?.lastDataLoss else { return "" }
+        let time = Timestamp(seconds: loss.time.seconds).description
+        return layout.section("Last data loss", layout.inner.pair(time, loss.summary))
     }
 
     private var restores: String {

@@ -1,0 +1,78 @@
+import Backup
+import ClusterAPI
+import Operator
+import Planning
+import Storage
+
+/// Reports before the spec is edited what the operator would refuse after fetching the snapshot.
+struct RestorePreflight {
+    private let source: String
+    private let record: ClusterRecord?
+    private let engine: EtcdVersion?
+    private let backup: Backup?
+    /// Nil unless the source is a local snapshot file.
+    private let traits: DatabaseTraits?
+    /// The source could have authentication enabled, but has to be fetched to find out.
+    private let mayHaveAuth: Bool
+
+    init(
+        of wanted: ClusterSpec.Restore,
+        named name: String,
+        backup: Backup?,
+        in directory: ClusterDirectory
+    ) async throws {
+        var traits: DatabaseTraits?
+        if let file = wanted.file, try FileDisk().status(file)?.isDirectory == false {
+            do throws(OperatorError) {
+                traits = try await DatabaseTraits.read(file)
+            } catch {
+                Self.warn("cannot inspect \(file): \(error)")
+            }
+        }
+        // A damaged status must not prevent a restore; the operator repeats every check.
+        let status = try? directory.status()
+        if let backup {
+            source = "backup \(backup.name)"
+            // etcd's auth revision is 1 until a user or role is added.
+            let hasUsers = (backup.authRevision ?? 0) > 1
+            mayHaveAuth = hasUsers || status?.condition(.authenticationEnforced) != nil
+        } else {
+            source = name
+            mayHaveAuth = traits == nil
+        }
+        record = try directory.record()
+        engine = status?.members.compactMap { $0.version.flatMap { EtcdVersion($0) } }.min()
+        self.backup = backup
+        self.traits = traits
+    }
+
+    /// Throws if the restore is certain to be refused, and warns if it may be.
+    func check(against spec: ClusterSpec) throws {
+        try traits?.checkAuthentication(of: source, spec, record)
+        if let engine { try traits?.checkVersion(of: source, engine: engine) }
+        let worstCase = traits ?? DatabaseTraits(isAuthEnabled: mayHaveAuth)
+        if worstCase.dropsAuthentication(spec, record) {
+            let cause = traits == nil ? "if \(source) has" : "because \(source) has"
+            let effect =
+                spec.auth.allowsUnauthenticated == true
+                ? "embedded members will serve it to any client without a password"
+                : "the operator will refuse it unless spec.auth.allowUnauthenticated is true"
+            Self.warn("\(cause) authentication enabled, \(effect)")
+        }
+        guard let backup, let engine else { return }
+        // Only a warning: during an upgrade, a member's version is ahead of the storage version.
+        let newest = DatabaseTraits(storageVersion: EtcdVersion(backup.etcdVersion))
+        do throws(OperatorError) {
+            try newest.checkVersion(of: source, engine: engine)
+        } catch {
+            Self.warn(
+                "\(source) was taken from etcd \(backup.etcdVersion); the operator will refuse it "
+                    + "if etcd \(engine.line) cannot open its storage version"
+            )
+        }
+    }
+
+    private static func warn(_ message: String) {
+        Terminal.standardError.write("warning: \(message)\n")
+    }
+}
