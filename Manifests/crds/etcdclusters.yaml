@@ -250,6 +250,9 @@ spec:
                     pattern: ^[^\x00]+$
                     maxLength: 4095
                     description: Path to a file with one line, NAME:PASSWORD, for an etcd user with the root role. Only the file's owner may have read access. The operator authenticates as this user after `etcdctl auth enable`; without it, the operator can only start and monitor such members. Update the file immediately after changing the password.
+                  allowUnauthenticated:
+                    type: boolean
+                    description: If true, data that has authentication enabled may be restored into members that do not enforce it, as embedded members do not. Any client can then read and write every key. Otherwise such a restore is refused, even an automatic one.
                 default: {}
               healing:
                 type: object
@@ -381,7 +384,7 @@ spec:
                     maximum: 0
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                     maxLength: 32
-                    description: Interval between consistency checks, which compare the members' data hashes at a common revision. 0 disables them.
+                    description: Interval between consistency checks, which compare the members' data hashes at a common revision. 0 disables periodic checks; hashes are still compared before a membership change.
                     default: 10m
                     x-kubernetes-validations:
                     - rule: 'type(self) == int || [(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, time == duration(''0s'') || (time >= duration(''10s'') && time <= duration(''24h'')))'
@@ -464,7 +467,7 @@ spec:
                             description: Region of the bucket. Use us-east-1 if the service has no regions.
                           endpoint:
                             type: string
-                            pattern: ^https?://[A-Za-z0-9.:\[\]-]{1,260}$
+                            pattern: ^https?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*$
                             maxLength: 268
                             description: URL of the S3 service, such as https://minio.example.com:9000. Defaults to AWS.
                           addressing:
@@ -482,10 +485,30 @@ spec:
                             type: string
                             pattern: ^[^\x00]+$
                             maxLength: 4095
-                            description: Path to a file in the format of ~/.aws/credentials; its default profile is used. If unset, credentials come from AWS_ACCESS_KEY_ID and related environment variables, a web identity token, or the container or instance metadata service.
+                            description: Path to a file in the format of ~/.aws/credentials. If unset, credentials come from AWS_ACCESS_KEY_ID and related environment variables, a web identity token, the files in ~/.aws, or the container or instance metadata service.
+                          profile:
+                            type: string
+                            maxLength: 4096
+                            description: Profile to read from credentialsFile, or without that file from ~/.aws/credentials and ~/.aws/config. Takes precedence over credentials in the environment.
+                          serverSideEncryption:
+                            type: string
+                            enum:
+                            - AES256
+                            - aws:kms
+                            description: Server-side encryption to request for every upload. Defaults to the bucket's setting.
+                          kmsKeyId:
+                            type: string
+                            maxLength: 4096
+                            description: ID or ARN of the KMS key for serverSideEncryption aws:kms. Defaults to the AWS managed key.
                         x-kubernetes-validations:
                         - rule: has(self.bucket) && has(self.region) && self.bucket != '' && self.region != ''
                           message: bucket and region are required
+                        - rule: '!has(self.bucket) || (self.bucket.matches(''^[A-Za-z0-9._:-]*$'') && self.bucket != ''.'' && self.bucket != ''..'')'
+                          message: bucket must be a bucket name, without a scheme or a path
+                        - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: prefix must not have . or .. as a path segment
+                        - rule: '!has(self.kmsKeyId) || (has(self.serverSideEncryption) && self.serverSideEncryption == ''aws:kms'')'
+                          message: kmsKeyId requires serverSideEncryption aws:kms
                     default: {}
                     x-kubernetes-validations:
                     - rule: '!has(self.file) || !has(self.s3)'
@@ -507,14 +530,14 @@ spec:
                         format: int64
                         minimum: 3
                         maximum: 10000
-                        description: Number of backups to keep with policy KeepLast.
+                        description: Number of newest backups to keep, in addition to those that the policy keeps. Policy Window ignores the default value.
                         default: 7
                       window:
                         type: string
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
                         minLength: 1
                         maxLength: 32
-                        description: How long to keep backups with policy Window.
+                        description: How long to keep backups, in addition to those that the policy keeps. Policies other than Window ignore the default value; 30d without a policy selects Window.
                         default: "30d"
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1h'') && time <= duration(''87600h'')))'
@@ -725,16 +748,22 @@ spec:
               readyReplicas:
                 type: integer
                 format: int64
-                description: Number of healthy members.
+                description: Number of healthy voting members.
               endpoints:
                 type: array
                 items:
                   type: string
                 description: Client URLs, in member order.
                 x-kubernetes-list-type: atomic
+              warnings:
+                type: array
+                items:
+                  type: string
+                description: Warnings about the spec, such as fields that have no effect, with file and position.
+                x-kubernetes-list-type: atomic
               conditions:
                 type: array
-                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed.'
+                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed, AuthenticationEnforced.'
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -812,6 +841,10 @@ spec:
                       type: integer
                       format: int64
                       description: Latest revision on the member.
+                    revisionTime:
+                      type: string
+                      format: date-time
+                      description: Time at which the member was last found healthy at a new revision.
                     slot:
                       type: integer
                       format: int64
@@ -944,6 +977,41 @@ spec:
                         type: integer
                         format: int64
                         description: Seconds until a temporary member served the restored data. Set only if the drill passed.
+              lastDataLoss:
+                type: object
+                description: Writes lost in the last recovery from a lost majority or restore after a total loss.
+                properties:
+                  incarnation:
+                    type: integer
+                    format: int64
+                    description: Incarnation that started with the recovered data.
+                  time:
+                    type: string
+                    format: date-time
+                    description: Time of the recovery.
+                  source:
+                    type: string
+                    description: Surviving member or backup that the data came from.
+                  highestRevision:
+                    type: integer
+                    format: int64
+                    description: The cluster had reached at least this revision.
+                  highestRevisionTime:
+                    type: string
+                    format: date-time
+                    description: Time at which the highest revision was observed.
+                  recoveredRevision:
+                    type: integer
+                    format: int64
+                    description: Revision that was recovered, before it was bumped.
+                  recoveredTime:
+                    type: string
+                    format: date-time
+                    description: The recovered data has every write before this time.
+                  seconds:
+                    type: integer
+                    format: int64
+                    description: Seconds from recoveredTime to highestRevisionTime.
               restore:
                 type: object
                 description: Status of the most recent spec.restore.

@@ -285,7 +285,7 @@ extension EtcdCluster {
         ),
     ]
 
-    static let rebackupStoreRules: [SpecRule<EtcdCluster>] = [
+    static let restoreRules: [SpecRule<EtcdCluster>] = [
         .error(
             "spec.restore.id",
             cel: CELRule(

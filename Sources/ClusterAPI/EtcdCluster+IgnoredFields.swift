@@ -100,15 +100,18 @@ extension EtcdCluster {
             return "has no effect without spec.backup.schedule or spec.backup.verify.schedule; set "
                 + "one of them, or remove this field"
         },
-        // Without a policy, keepLast and window both take effect.
+        // Other values of these two add to any policy. A stored spec cannot tell a default from a
+        // field that was left out.
         ignored("spec.backup.retention.keepLast", dependingOn: [retentionPolicy]) { subject in
-            let isUsed = subject.cluster.spec.backup.retention.policy == .keepLast
-            if isUsed || !subject.has(retentionPolicy) { return nil }
+            let retention = subject.cluster.spec.backup.retention
+            let isDefault = retention.keepLast == ClusterSpec.Backup.Retention().keepLast
+            guard isDefault, retention.policy == .window else { return nil }
             return unless(retentionPolicy, is: "KeepLast")
         },
         ignored("spec.backup.retention.window", dependingOn: [retentionPolicy]) { subject in
-            let isUsed = subject.cluster.spec.backup.retention.policy == .window
-            if isUsed || !subject.has(retentionPolicy) { return nil }
+            let retention = subject.cluster.spec.backup.retention
+            let isDefault = retention.window == ClusterSpec.Backup.Retention().window
+            guard isDefault, retention.policy != .window else { return nil }
             return unless(retentionPolicy, is: "Window")
         },
         needsContinuousBackup("spec.backup.continuous.flushInterval"),

@@ -75,12 +75,12 @@ import YAML
         Pair(field: "backup.objectives.rpo=1h", fix: store),
         Pair(field: "backup.objectives.rto=1h", fix: store),
         Pair(
-            field: "backup.retention.keepLast=10",
-            given: [store, "backup.retention.policy=Exponential"],
+            field: "backup.retention.keepLast=7",
+            given: [store, "backup.retention.policy=Window"],
             fix: "backup.retention.policy=KeepLast"
         ),
         Pair(
-            field: "backup.retention.window=7d",
+            field: "backup.retention.window=30d",
             given: [store, "backup.retention.policy=KeepLast"],
             fix: "backup.retention.policy=Window"
         ),

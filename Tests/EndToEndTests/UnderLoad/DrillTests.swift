@@ -56,12 +56,14 @@ extension EndToEndTests {
                 #expect(try await loaded.verify("latest", "--restore").status == 0)
                 try await loaded.awaitDrill("True", "DrillPassed", "")
 
-                // What the operator does by itself takes any other moment too.
-                let scheduled = try await loaded.verify("latest", "--restore", "--scheduled")
-                #expect(scheduled.status == 0, "\(scheduled.errors)")
-                let seen = try readStatus("\(loaded.folder)/backup/drill/state.json")
-                let moments = (seen["source"] as? String ?? "").components(separatedBy: " and ")
-                #expect(Set(moments).count == 2, "\(moments)")
+                // A scheduled drill also restores a random revision, which may be the latest one.
+                try await eventually("a drill restores two revisions", within: .seconds(60)) {
+                    let scheduled = try await loaded.verify("latest", "--restore", "--scheduled")
+                    #expect(scheduled.status == 0, "\(scheduled.errors)")
+                    let seen = try readStatus("\(loaded.folder)/backup/drill/state.json")
+                    let sources = (seen["source"] as? String ?? "").components(separatedBy: " and ")
+                    return Set(sources).count == 2
+                }
             }
         }
 
