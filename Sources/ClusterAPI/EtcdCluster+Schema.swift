@@ -331,8 +331,8 @@ extension EtcdCluster {
             step: .seconds(1),
             orZero: true,
             "Interval between consistency checks, which compare the members' data hashes at a "
-                + "common revision. 0 disables periodic checks; hashes are still compared before "
-                + "a membership change."
+                + "common revision. 0 disables them, as well as the checks after a restart and "
+                + "before a membership change."
         ),
         .choice(
             "spec.upgrade.backupFirst",

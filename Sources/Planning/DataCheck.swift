@@ -42,9 +42,9 @@ struct DataCheck {
 
     /// - Parameter lost: Members whose data is already known to be lost or wrong.
     func result(_ seen: Observation, lost: Set<String>) -> Result {
-        guard case .read(let record) = seen.record, let list = seen.memberList else {
-            return .passed
-        }
+        guard case .read(let record) = seen.record, let list = seen.memberList,
+            seen.spec.maintenance.hashCheck > .zero
+        else { return .passed }
         if !copies, lost.contains(member) { return .passed }
         // A voter with wrong data can still become the leader, so it holds up copies.
         let voters = list.voterNames(in: record).filter { copies || !lost.contains($0) }
@@ -62,7 +62,7 @@ struct DataCheck {
         let leader = record.members.first { $0.id == seen.leaderID }?.name ?? seen.leaderID
         let confirmed = last.confirmed(among: voters)
         let isConfirmed = copies ? confirmed.contains(leader ?? "") : !confirmed.isEmpty
-        if isConfirmed || seen.spec.maintenance.hashCheck == .zero { return .passed }
+        if isConfirmed { return .passed }
         if age >= DataCheck.retryInterval { return due }
         let message =
             "not \(action) yet: too few voters returned a data hash; check `etcdctl endpoint "

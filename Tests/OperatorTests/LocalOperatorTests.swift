@@ -82,8 +82,8 @@ struct LocalOperatorTests {
             try await fleet.waitFor("it hibernates") { $0.phase == "Hibernated" }
             let changed = Fleet.quick + "\n  settings: { snapshotCount: 500 }"
             try fleet.declare(changed, replicas: 1)
-            try await fleet.waitFor("another member has the changed setting") { status in
-                status.isReady && status.members.map(\.name) == ["alpha-1"]
+            try await fleet.waitFor("the member has the changed setting") { status in
+                status.isReady && status.members.map(\.name) == ["alpha-0"]
             }
             #expect(try await fleet.etcdctl("get", "a", "--print-value-only") == "1\n")
             try fleet.declare(Fleet.quick, replicas: 2)

@@ -19,12 +19,12 @@ import Testing
         #expect(try stage.reason(.progressing) == "Scaling")
         #expect(try stage.reason(.ready) == "Scaling")
         #expect(try stage.reason(.degraded) == "AsExpected")
-        await stage.pass(2)
+        await stage.pass(3)
         #expect(stage.members.asked.filter { $0.hasPrefix("add") }.count == 1)
         #expect(stage.processes.running.count == 4)
         await stage.pass(2)
-        stage.wait(31)
-        await stage.pass(4)
+        stage.wait(3)
+        await stage.pass(5)
         #expect(stage.members.asked.contains("promote f9"))
         #expect(try stage.cluster.status()?.phase == "Running")
         let (normal, warnings) = try stage.events()
@@ -285,8 +285,8 @@ import Testing
         let uid = try stage.disk.read(folder + "/.sentinel")
         // Another disk is mounted there.
         try stage.disk.replace(folder + "/.sentinel", with: Array("another\n".utf8))
-        stage.wait(31)
-        await stage.pass(4)
+        stage.wait(3)
+        await stage.pass(5)
         #expect(try stage.cluster.record()?.members.allSatisfy(\.isVoter) == true)
         func copyKnows() throws -> Bool {
             let copy = String(

@@ -150,7 +150,12 @@ final class WorkerStage: Sendable {
         await pass(4)
         #expect(try cluster.status()?.phase == "Running")
         let record = try #require(try cluster.record())
-        members.change { $0.list = WorkerStage.list(of: record) }
+        members.change { state in
+            state.list = WorkerStage.list(of: record)
+            for member in record.members {
+                state.hashes[member.clientURL] = .init(hash: 1, compactRevision: -1)
+            }
+        }
     }
 
     func reason(_ kind: Condition.Kind) throws -> String? {

@@ -46,7 +46,7 @@ import Testing
         let again = Orders.healthy().hanging(1, for: .seconds(299), restarted: true)
         #expect(plan(again).steps.isEmpty)
         let given = Orders.healthy().hanging(1, for: .seconds(300), restarted: true)
-        #expect(plan(given).steps.map(\.description) == ["mark orders-1 for removal"])
+        #expect(plan(given.verified).steps.map(\.description) == ["mark orders-1 for removal"])
     }
 
     @Test func `rule 16: who had no quorum to serve with gets its time from the return of one on`()
@@ -166,7 +166,7 @@ import Testing
         #expect(plan(back).steps.isEmpty)
         // Nor is one given up then.
         let given = Orders.voters(5).hanging(3, for: .seconds(300), restarted: true)
-        #expect(plan(given).steps.map(\.description) == ["mark orders-3 for removal"])
+        #expect(plan(given.verified).steps.map(\.description) == ["mark orders-3 for removal"])
         let held = plan(given.hanging(4, for: .seconds(5), restarted: true))
         #expect(held.steps.isEmpty && held.notes.map(\.reason).contains("ReplacementHeld"))
         // Nor while another was asked to end and takes no notice.

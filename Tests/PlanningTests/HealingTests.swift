@@ -57,7 +57,7 @@ import Testing
         #expect(plan(seen).steps == [.enlist])
         seen = seen.with { $0.enlist(in: Orders.slot(1, block: 3_998)) }
         seen.members.append(MemberObservation(name: "orders-3", directory: .gone))
-        #expect(plan(seen).steps == [.addLearner(member: "orders-3")])
+        #expect(plan(seen.verified).steps == [.addLearner(member: "orders-3")])
         // The answer got lost: the cluster lists it and the record does not know its id.
         let url = "http://127.0.0.1:4001"
         seen.memberList?.entries.append(
@@ -75,11 +75,11 @@ import Testing
         #expect(plan(seen).waitingFor == "orders-3 to catch up")
         seen = seen.with(2) { member in
             member.probe = Orders.serving(seen.known, seen.known.members[2])
-            member.servingSince = .seconds(980)
+            member.servingSince = .seconds(999)
         }
-        #expect(plan(seen).waitingFor == "orders-3 to stay healthy for 30s")
-        seen = seen.with(2) { $0.servingSince = .seconds(970) }
-        #expect(plan(seen).steps == [.promote(member: "orders-3")])
+        #expect(plan(seen).waitingFor == "orders-3 to stay healthy for 3s")
+        seen = seen.with(2) { $0.servingSince = .seconds(997) }
+        #expect(plan(seen.verified).steps == [.promote(member: "orders-3")])
         seen.memberList?.entries[2].isLearner = false
         #expect(plan(seen).steps == [.admit(member: "orders-3")])
         seen = seen.with { $0.update("orders-3") { $0.isVoter = true } }
@@ -264,12 +264,12 @@ import Testing
 
     @Test func `rule 17: where nobody writes a learner that has everything makes no progress`() {
         var seen = Orders.voters(3, learner: true).with(3) { member in
-            member.servingSince = Orders.now.monotonic - .seconds(5)
+            member.servingSince = Orders.now.monotonic - .seconds(1)
             member.stalledSince = Orders.now.monotonic - .seconds(9000)
             member.probe.appliedIndex = 7
         }.with(1) { $0.probe.appliedIndex = 7 }
         seen.spec.replicas = 4
-        #expect(plan(seen).waitingFor == "orders-3 to stay healthy for 30s")
+        #expect(plan(seen).waitingFor == "orders-3 to stay healthy for 3s")
         seen = seen.with(1) { $0.probe.appliedIndex = 8 }
         #expect(plan(seen).steps.map(\.description) == ["mark orders-3 for removal"])
     }
@@ -302,16 +302,16 @@ import Testing
             return seen
         }
         let vote = [Step.promote(member: "orders-3")]
-        #expect(plan(joining(applied: 990, hasUsers: false)).steps == vote)
+        #expect(plan(joining(applied: 990, hasUsers: false).verified).steps == vote)
         // The snapshot is on its way.
-        #expect(plan(joining(applied: 0, hasUsers: true)).steps == vote)
+        #expect(plan(joining(applied: 0, hasUsers: true).verified).steps == vote)
         let seen = joining(applied: 990, hasUsers: true)
         #expect(plan(seen).steps == [.restart(member: "orders-3")])
         let again = seen.with(3) { member in
             let exit = ExitHistory.Exit(cause: .stopped, at: seen.now.monotonic, witnessed: true)
             member.exits.record(exit, served: true, ranFor: .seconds(1))
         }
-        #expect(plan(again).steps == vote)
+        #expect(plan(again.verified).steps == vote)
     }
 
     @Test func `rule 6: a member of our own that came to be listed is no stranger`() {
@@ -350,11 +350,11 @@ import Testing
         #expect(plan(dead).steps.map(\.description) == ["mark orders-2 for removal"])
         var two = Orders.voters(2)
         two.spec.replicas = 1
-        #expect(plan(two).steps.map(\.description) == ["mark orders-1 for removal"])
+        #expect(plan(two.verified).steps.map(\.description) == ["mark orders-1 for removal"])
         let last = two.members.indices.reduce(two) { seen, index in
             seen.with(index) { $0.probe.leaderID = two.known.members[1].id }
         }
-        #expect(plan(last).steps.map(\.description) == ["mark orders-0 for removal"])
+        #expect(plan(last.verified).steps.map(\.description) == ["mark orders-0 for removal"])
     }
 
     /// Everybody's answer, where these hold something else.
@@ -400,7 +400,7 @@ import Testing
         var seen = Orders.voters(5).hanging(4, for: .seconds(1))
             .ended(1, .stopped).with(1) { $0.directory = .unknown("the disk is not mounted") }
         seen.spec.replicas = 4
-        #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
+        #expect(plan(seen.verified).steps.map(\.description) == ["mark orders-1 for removal"])
     }
 
     @Test func `rule 13: a missed probe is no reason to leave before another is back`() {
@@ -416,7 +416,7 @@ import Testing
         // Four voters of which three serve: without one of those, two of three.
         var seen = Orders.voters(5).hanging(0, for: .seconds(3)).hanging(1, for: .seconds(3))
         seen.spec.replicas = 3
-        #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
+        #expect(plan(seen.verified).steps.map(\.description) == ["mark orders-1 for removal"])
         seen = seen.hanging(2, for: .seconds(3))
         #expect(plan(seen).steps.isEmpty)
     }

@@ -20,7 +20,7 @@ import Testing
         var kinds: Set<String> = []
         for number in 1...40 as ClosedRange<UInt64> {
             var generator = Seed(number).generator()
-            for _ in 0..<1000 {
+            for _ in 0..<2000 {
                 for step in plan(observation(&generator)).steps {
                     kinds.insert(step.kind)
                 }

@@ -107,15 +107,27 @@ import Testing
         )
     }
 
-    @Test func `rule 15: who joins with what does not come up is given up, and the rest stays`() {
+    /// A single member that moves to other ports, with a flag that no member accepts.
+    private func surgeWithBadFlag() -> Rehearsal {
         var cluster = Rehearsal(replicas: 1)
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
-        cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
+        cluster.edit { spec in
+            spec.network.basePort = 30_000
+            spec.settings.extraArgs = [.init(name: "nonsense", value: "1")]
+        }
+        return cluster
+    }
+
+    @Test func `rule 15: who joins with what does not come up is given up, and the rest stays`() {
+        var cluster = surgeWithBadFlag()
         let done = cluster.settle()
         #expect(cluster.record.members.map(\.name) == ["orders-0"], "\(done)")
         #expect(cluster.record.rollout?.halted?.contains("orders-3") == true)
         #expect(cluster.mostAway == 0)
-        cluster.edit { $0.settings.extraArgs = [] }
+        cluster.edit { spec in
+            spec.network.basePort = 0
+            spec.settings.extraArgs = []
+        }
         #expect(
             cluster.settle() == [
                 "roll out generation 2", "complete the rollout",
@@ -148,9 +160,7 @@ import Testing
     }
 
     @Test func `rule 15: a joiner whose time is over halts what it refuses, also while it runs`() {
-        var cluster = Rehearsal(replicas: 1)
-        cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
-        cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
+        var cluster = surgeWithBadFlag()
         for _ in 0..<100 where cluster.seen.members.last?.exits.streak ?? 0 < 2 { cluster.turn() }
         let late = cluster.seen.with(1) { member in
             member.process = .running(processID: 7, since: .zero)
@@ -162,9 +172,7 @@ import Testing
 
     /// `simulate --world operators --seed 3212`: its disk was chosen by the spec of before.
     @Test func `rule 15: a joiner on a disk that is not wanted any more halts what it refuses`() {
-        var cluster = Rehearsal(replicas: 1)
-        cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
-        cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
+        var cluster = surgeWithBadFlag()
         for _ in 0..<100 where cluster.seen.members.last?.exits.streak ?? 0 < 3 { cluster.turn() }
         let seen = cluster.seen.with { $0.rollout?.target.spec.storage.paths = ["/new"] }
         #expect(seen.known.members.allSatisfy(seen.known.isOutdated))
@@ -172,9 +180,7 @@ import Testing
     }
 
     @Test func `a joiner that failed with what was corrected since halts nothing`() {
-        var cluster = Rehearsal(replicas: 1)
-        cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
-        cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
+        var cluster = surgeWithBadFlag()
         for _ in 0..<100 where cluster.seen.members.last?.exits.streak ?? 0 < 3 { cluster.turn() }
         #expect(cluster.seen.members.last?.exits.streak == 3)
         #expect(cluster.record.rollout?.halted == nil)

@@ -64,7 +64,7 @@ import Testing
         #expect(words(seen) == ["Recovering", "Replacing"])
         seen = seen.with { $0.enlist(in: Orders.slot(1, block: 3_998)) }
         seen.members.append(MemberObservation(name: "orders-3", directory: .gone))
-        #expect(plan(seen).steps == [.addLearner(member: "orders-3")])
+        #expect(plan(seen.verified).steps == [.addLearner(member: "orders-3")])
         #expect(words(seen) == ["Recovering", "Replacing"])
         // The learner makes no progress: the next one has come for the same reason.
         seen = seen.with { record in

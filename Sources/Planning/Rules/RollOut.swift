@@ -110,6 +110,7 @@ private func prove(_ record: ClusterRecord, _ seen: Observation, _ findings: Fin
             recheckAfter: min(left, .seconds(2))
         )
     }
+    guard Electorate(seen)?.hasQuorum == true else { return nil }
     let lost = Set(findings.losses.keys)
     if let plan = compare(since: since, record, seen, except: lost) { return plan }
     return .act(

@@ -31,7 +31,13 @@ struct Exec: ParsableCommand {
     )
 
     @Argument(help: optionalClusterHelp, completion: .clusterNames)
-    var words: [String] = []
+    var first: String?
+
+    /// As in `exec ec NAME`. ArgumentParser allows only one array of arguments.
+    @Argument(help: .private)
+    var second: String?
+
+    private var words: [String] { [first, second].compactMap(\.self) }
 
     @Argument(
         parsing: .postTerminator,
@@ -43,7 +49,7 @@ struct Exec: ParsableCommand {
     @OptionGroup var state: StateOptions
 
     func validate() throws {
-        guard let first = program.first, !first.isEmpty else {
+        guard let command = program.first, !command.isEmpty else {
             throw ValidationError(
                 "expected -- and a command, as in: exec NAME -- etcdctl get hello"
             )

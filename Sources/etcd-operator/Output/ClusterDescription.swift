@@ -24,7 +24,7 @@ struct ClusterDescription {
             heading, conditions, warnings, members, plan, backups, restores, dataLoss, spec,
             happenings,
         ]
-            .filter { !$0.isEmpty }.joined(separator: "\n")
+        .filter { !$0.isEmpty }.joined(separator: "\n")
     }
 
     private var heading: String {
