@@ -1,5 +1,6 @@
 /// How much of a text is accepted.
 package struct YAMLLimits: Hashable, Sendable {
+    /// Applies to the input, and to its keys and values with each use of an alias counted in full.
     package var maxBytes = 1 << 20
     /// How many mappings and sequences may stand within each other.
     package var maxDepth = 64
@@ -14,8 +15,8 @@ package struct YAMLLimits: Hashable, Sendable {
 extension Node {
     /// Reads all documents of a text, empty ones (`isNull`) included.
     ///
-    /// Refused besides what is not YAML: keys that stand twice, keys that are not scalars, merge
-    /// keys (`<<`), tags beyond the core schema, and whatever exceeds the limits.
+    /// Refused besides what is not YAML: keys that stand twice, keys that are not scalars, tags
+    /// beyond the core schema, and whatever exceeds the limits. Merge keys (`<<`) are expanded.
     package static func parse(
         _ bytes: [UInt8],
         limits: YAMLLimits = YAMLLimits()
@@ -24,8 +25,9 @@ extension Node {
             let message = "the input is \(bytes.count) bytes; the limit is \(limits.maxBytes)"
             throw YAMLError(message, at: Mark(line: 1, column: 1))
         }
-        try checkTagDirectives(bytes, limits.maxTagDirectives)
-        var composer = Composer(events: EventReader(bytes), limits: limits)
+        let text = SourceText.yaml(bytes)
+        try checkTagDirectives(text, limits.maxTagDirectives)
+        var composer = Composer(events: EventReader(text), limits: limits)
         return try composer.documents()
     }
 
@@ -70,6 +72,7 @@ private struct Composer {
     private struct Anchor {
         let node: Node
         let count: Int
+        let bytes: Int
         let height: Int
     }
 
@@ -79,6 +82,7 @@ private struct Composer {
     /// Anchors of the collections that are still open; an alias to one would never end.
     private var open: Set<String> = []
     private var nodeCount = 0
+    private var byteCount = 0
 
     init(events: EventReader, limits: YAMLLimits) {
         self.events = events
@@ -104,14 +108,17 @@ private struct Composer {
         switch event.kind {
         case .alias(let name): return try repeated(name, at: event.mark, depth: depth)
         case .scalar(let scalar, let tagText, let anchor):
-            try count(1, at: event.mark)
+            let bytes = scalar.text.utf8.count
+            try count(1, bytes: bytes, at: event.mark)
             let tag = try self.tag(tagText, at: event.mark)
             if let tag, !CoreSchema.agrees(scalar, with: tag) {
                 let message = "\"\(scalar.text.prefix(60))\" does not match its tag \(tag.short)"
                 throw YAMLError(message, at: event.mark)
             }
             let node = Node(.scalar(scalar), tag: tag, mark: event.mark)
-            if let anchor { anchors[anchor] = Anchor(node: node, count: 1, height: 0) }
+            if let anchor {
+                anchors[anchor] = Anchor(node: node, count: 1, bytes: bytes, height: 0)
+            }
             return node
         case .sequenceStart(let tagText, let anchor):
             return try collection(event, tagText, .sequence, anchor, depth) {
@@ -136,7 +143,7 @@ private struct Composer {
         content: (inout Composer) throws(YAMLError) -> Node.Content
     ) throws(YAMLError) -> Node {
         try check(depth: depth + 1, at: start.mark)
-        try count(1, at: start.mark)
+        try count(1, bytes: 0, at: start.mark)
         let tag = try self.tag(tagText, at: start.mark)
         guard tag == nil || tag == ownTag else {
             throw YAMLError(
@@ -145,12 +152,14 @@ private struct Composer {
             )
         }
         let countBefore = nodeCount - 1
+        let bytesBefore = byteCount
         let wasOpen = anchor.map { !open.insert($0).inserted } ?? false
         let node = Node(try content(&self), tag: tag, mark: start.mark)
         if let anchor {
             if !wasOpen { open.remove(anchor) }
             let count = nodeCount - countBefore
-            anchors[anchor] = Anchor(node: node, count: count, height: node.height)
+            let bytes = byteCount - bytesBefore
+            anchors[anchor] = Anchor(node: node, count: count, bytes: bytes, height: node.height)
         }
         return node
     }
@@ -167,16 +176,23 @@ private struct Composer {
     private mutating func pairs(depth: Int) throws(YAMLError) -> [Node.Pair] {
         var pairs: [Node.Pair] = []
         var seen: [String: Mark] = [:]
+        var merges: [[Node.Pair]] = []
         while true {
             let event = try events.next()
-            if case .mappingEnd = event.kind { return pairs }
+            if case .mappingEnd = event.kind {
+                guard !merges.isEmpty else { return pairs }
+                // The map's own keys win, then those of its last merge key.
+                var keys = Set(seen.keys)
+                let merged: [Node.Pair] = merges.reversed().flatMap { $0 }
+                return merged.filter { keys.insert($0.key).inserted } + pairs
+            }
+            if event.isMergeKey {
+                merges.append(try mergedPairs(at: event.mark, depth: depth))
+                continue
+            }
             let keyNode = try node(event, depth: depth)
             guard case .scalar(let scalar) = keyNode.content else {
                 throw YAMLError("expected a string as the key, found a map or list", at: event.mark)
-            }
-            guard scalar.text != "<<" || scalar.style != .plain else {
-                let message = "merge keys (<<) are not supported; write the fields out"
-                throw YAMLError(message, at: event.mark)
             }
             if let first = seen.updateValue(event.mark, forKey: scalar.text) {
                 let message =
@@ -186,6 +202,21 @@ private struct Composer {
             let value = try node(events.next(), depth: depth)
             pairs.append(Node.Pair(scalar.text, value, keyMark: event.mark))
         }
+    }
+
+    /// Reads the value of a merge key: the pairs of a map or of a list of maps, in that order.
+    private mutating func mergedPairs(at mark: Mark, depth: Int) throws(YAMLError) -> [Node.Pair] {
+        let value = try node(events.next(), depth: depth)
+        var maps = [value]
+        if case .sequence(let items) = value.content { maps = items }
+        var merged: [Node.Pair] = []
+        for map in maps {
+            guard case .mapping(let pairs) = map.content else {
+                throw YAMLError("a merge key (<<) needs a map or a list of maps", at: mark)
+            }
+            merged += pairs
+        }
+        return merged
     }
 
     private mutating func repeated(
@@ -200,7 +231,7 @@ private struct Composer {
             throw YAMLError("alias *\(name) has no preceding anchor &\(name)", at: mark)
         }
         try check(depth: depth + anchor.height, at: mark)
-        try count(anchor.count, at: mark)
+        try count(anchor.count, bytes: anchor.bytes, at: mark)
         return anchor.node
     }
 
@@ -211,8 +242,13 @@ private struct Composer {
         }
     }
 
-    private mutating func count(_ nodes: Int, at mark: Mark) throws(YAMLError) {
+    private mutating func count(_ nodes: Int, bytes: Int, at mark: Mark) throws(YAMLError) {
         nodeCount += nodes
+        byteCount += bytes
+        guard byteCount <= limits.maxBytes else {
+            let message = "more than \(limits.maxBytes) bytes of text after expanding aliases"
+            throw YAMLError(message, at: mark)
+        }
         guard nodeCount <= limits.maxNodes else {
             let message = "more than \(limits.maxNodes) values after expanding aliases"
             throw YAMLError(message, at: mark)
@@ -227,6 +263,14 @@ private struct Composer {
             throw YAMLError("the tag \(text.prefix(60)) is not supported", at: mark)
         }
         return tag
+    }
+}
+
+extension ParseEvent {
+    /// `<<`, or `!!merge <<` as yq writes it.
+    fileprivate var isMergeKey: Bool {
+        guard case .scalar(let scalar, let tag, _) = kind, scalar.text == "<<" else { return false }
+        return tag == nil ? scalar.style == .plain : tag == "tag:yaml.org,2002:merge"
     }
 }
 

@@ -4,13 +4,17 @@ struct PlacedNode {
     indirect enum Content {
         case scalar(Node.Scalar)
         case alias(String)
-        case sequence
+        case sequence([PlacedNode])
         case mapping([Pair], isFlow: Bool)
     }
 
     struct Pair {
         let key: PlacedNode
         let value: PlacedNode
+
+        var isMerge: Bool {
+            if case .scalar(let scalar) = key.content { scalar.text == "<<" } else { false }
+        }
     }
 
     let content: Content
@@ -22,7 +26,11 @@ struct PlacedNode {
     /// After its last character; comments and blank lines below it do not count.
     let end: Int
 
-    /// The documents of a text that `Node.parse` accepts.
+    var isDoubleQuoted: Bool {
+        if case .scalar(let scalar) = content { scalar.style == .doubleQuoted } else { false }
+    }
+
+    /// The documents of a text that `Node.parse` accepts, as `SourceText.yaml` returns it.
     static func documents(of bytes: [UInt8]) throws(YAMLError) -> [PlacedNode] {
         let events = EventReader(bytes)
         var documents: [PlacedNode] = []
@@ -47,9 +55,10 @@ struct PlacedNode {
             content = .scalar(scalar)
             property = PlacedNode.property(tag, anchor)
         case .sequenceStart(let tag, let anchor):
-            content = .sequence
+            let (items, close) = try PlacedNode.items(events, from: end)
+            content = .sequence(items)
             property = PlacedNode.property(tag, anchor)
-            end = try PlacedNode.endOfItems(events, from: end)
+            end = close
         case .mappingStart(let tag, let anchor, let isFlow):
             let (pairs, close) = try PlacedNode.pairs(events)
             content = .mapping(pairs, isFlow: isFlow)
@@ -60,19 +69,20 @@ struct PlacedNode {
         self.end = end
     }
 
-    private static func endOfItems(
+    /// The items, and where the list ends.
+    private static func items(
         _ events: EventReader,
         from start: Int
-    ) throws(YAMLError) -> Int {
-        var end = start
+    ) throws(YAMLError) -> ([PlacedNode], Int) {
+        var items: [PlacedNode] = []
         while true {
             let event = try events.next()
             if case .sequenceEnd = event.kind {
                 // The bracket of a list in flow style; for a block, where the next token begins.
                 let isFlow = !event.range.isEmpty
-                return isFlow ? event.range.upperBound : end
+                return (items, isFlow ? event.range.upperBound : items.last?.end ?? start)
             }
-            end = try PlacedNode(event, events).end
+            items.append(try PlacedNode(event, events))
         }
     }
 

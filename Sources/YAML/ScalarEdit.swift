@@ -14,7 +14,7 @@ package struct ScalarEdit {
     package let mark: Mark
 
     /// - Parameters:
-    ///   - path: The keys from the top of the document to the value.
+    ///   - path: The keys and list indices from the top of the document to the value.
     ///   - value: A whole number, or a text, which is written between quotes. Nil takes the key
     ///     away.
     ///   - document: Which of the documents of the text, from 0.
@@ -25,14 +25,23 @@ package struct ScalarEdit {
         inDocument document: Int = 0
     ) throws(YAMLError) {
         let before = try Node.parse(text)
-        let documents = try PlacedNode.documents(of: text)
+        let prefix = text.starts(with: SourceText.byteOrderMark) ? SourceText.byteOrderMark : []
+        var edited = Array(text.dropFirst(prefix.count))
+        let yaml = SourceText.yaml(text)
+        guard yaml.count == edited.count else {
+            throw YAMLError(
+                "the file is in UTF-16 or has several JSON objects in a row; edit the file by hand",
+                at: Mark(line: 1, column: 1)
+            )
+        }
+        let documents = try PlacedNode.documents(of: yaml)
         guard documents.indices.contains(document) else {
             throw YAMLError("YAML document not found", at: Mark(line: 1, column: 1))
         }
-        let change = try Editor(text: text, value: value)
+        let change = try Editor(text: yaml, value: value)
             .change(documents[document], path[...], below: nil)
-        var edited = text
         edited.replaceSubrange(change.range, with: change.text.utf8)
+        edited.insert(contentsOf: prefix, at: 0)
         bytes = edited
         mark = try ScalarEdit.check(edited, before, path, value, document, change.mark)
     }
@@ -52,7 +61,7 @@ package struct ScalarEdit {
             at: place
         )
         guard let after = try? Node.parse(edited), after.count == before.count else { throw doubt }
-        let node = path.reduce(after[document] as Node?) { node, key in node?[key] }
+        let node = path.reduce(after[document] as Node?) { node, key in node?.child(key) }
         guard node?.resolved == value else { throw doubt }
         for (index, (old, new)) in zip(before, after).enumerated() {
             let rest = index == document ? path[...] : []
@@ -75,6 +84,9 @@ private struct Editor {
     struct Above {
         let key: PlacedNode
         let isFlow: Bool
+
+        /// In JSON, new keys need quotes too.
+        var isJSON: Bool { isFlow && key.isDoubleQuoted }
     }
 
     let text: [UInt8]
@@ -122,7 +134,7 @@ private struct Editor {
             }
             if value == nil { return nothing(node) }
             return isFlow
-                ? flowInsertion(into: node, pairs, path)
+                ? flowInsertion(into: node, pairs, path, above)
                 : try blockInsertion(into: node, pairs, path, above)
         case .scalar(let scalar) where CoreSchema.resolve(scalar) == .null:
             return try value == nil ? nothing(node) : filling(node, path, above)
@@ -131,7 +143,12 @@ private struct Editor {
                 "the value is the alias *\(alias); replace it with a literal value",
                 at: node.mark
             )
-        case .scalar, .sequence: throw YAMLError("expected a map", at: node.mark)
+        case .sequence(let items):
+            guard let index = Int(name), items.indices.contains(index) else {
+                throw YAMLError("expected a map", at: node.mark)
+            }
+            return try change(items[index], path.dropFirst(), below: nil)
+        case .scalar: throw YAMLError("expected a map", at: node.mark)
         }
     }
 
@@ -180,19 +197,21 @@ private struct Editor {
     private func flowInsertion(
         into node: PlacedNode,
         _ pairs: [PlacedNode.Pair],
-        _ path: ArraySlice<String>
+        _ path: ArraySlice<String>,
+        _ above: Above?
     ) -> Change {
         guard let last = pairs.last else {
             let inside = node.start + 1
             let isSpaced = text[byte(inside)] == UInt8(ascii: " ")
-            return change(inside, inside, (isSpaced ? " " : "") + flow(path, false), node.mark)
+            let pair = flow(path, above?.isJSON ?? false)
+            return change(inside, inside, (isSpaced ? " " : "") + pair, node.mark)
         }
-        var isQuoted = false
-        if case .scalar(let key) = last.key.content { isQuoted = key.style == .doubleQuoted }
+        let isQuoted = last.key.isDoubleQuoted
         return change(last.value.end, last.value.end, ", " + flow(path, isQuoted), node.mark)
     }
 
-    /// A line of its own: below the key that the block belongs to, or at the end of the document.
+    /// A line of its own: below the key that the block belongs to, or at the end of the document
+    /// or list item.
     private func blockInsertion(
         into node: PlacedNode,
         _ pairs: [PlacedNode.Pair],
@@ -202,7 +221,8 @@ private struct Editor {
         let first = byte(pairs.first?.key.start ?? node.start)
         let start = lineStart(first)
         let indent = text[start..<first]
-        guard indent.allSatisfy({ $0 == UInt8(ascii: " ") }) else {
+        let allowed = above == nil ? " -" : " "
+        guard indent.allSatisfy({ allowed.utf8.contains($0) }) else {
             throw YAMLError(
                 "the map starts in the middle of a line; edit the file by hand",
                 at: node.mark
@@ -210,6 +230,10 @@ private struct Editor {
         }
         let lines = block(path, indent.count)
         guard let above else { return insertion(of: lines, after: byte(node.end), node.mark) }
+        // Some parsers let a merge key override the keys above it.
+        if let merge = pairs.last(where: \.isMerge) {
+            return insertion(of: lines, after: byte(merge.value.end), node.mark)
+        }
         let key = byte(above.key.end)
         guard key < start else {
             throw YAMLError(
@@ -235,7 +259,7 @@ private struct Editor {
         }
         let start = byte(node.start)
         let isBeside = isEmpty && text[..<start].last != UInt8(ascii: " ")
-        let map = (isBeside ? " {" : "{") + flow(path, false) + "}"
+        let map = (isBeside ? " {" : "{") + flow(path, above.isJSON) + "}"
         return change(node.start, node.end, map, node.mark)
     }
 
@@ -299,6 +323,13 @@ private struct Editor {
 }
 
 extension Node {
+    /// The value of a key, or the item at an index.
+    fileprivate func child(_ name: String) -> Node? {
+        guard case .sequence(let items) = content else { return self[name] }
+        guard let index = Int(name), items.indices.contains(index) else { return nil }
+        return items[index]
+    }
+
     /// The tree without where it stood.
     fileprivate var unmarked: Node {
         let bare: Content =
@@ -313,7 +344,12 @@ extension Node {
 
     /// The tree without the value at a path, nor any map that is empty, or nothing, without it.
     fileprivate func without(_ path: ArraySlice<String>) -> Node {
-        guard let name = path.first, case .mapping(let pairs) = content else { return self }
+        guard let name = path.first else { return self }
+        if case .sequence(var items) = content, let index = Int(name), index < items.count {
+            items[index] = items[index].without(path.dropFirst())
+            return Node(.sequence(items), tag: tag, mark: mark)
+        }
+        guard case .mapping(let pairs) = content else { return self }
         let left = pairs.compactMap { pair -> Pair? in
             guard pair.key == name else { return pair }
             if path.count == 1 { return nil }
