@@ -10,21 +10,48 @@ struct SpecSource {
     let path: String
 
     /// The file itself, or the specs of a directory in order of name. A directory without specs is
-    /// an error unless `orNone`.
-    static func files(at path: String, orNone: Bool = false) throws -> [SpecSource] {
+    /// an error unless `orNone`. Skipped entries are reported on standard error unless `quietly`.
+    static func files(at path: String, orNone: Bool = false, quietly: Bool = false) throws
+        -> [SpecSource]
+    {
         if path == "-" { return [SpecSource(path: path)] }
         do {
             guard let status = try FileDisk().status(path) else {
                 throw CommandFailure(.notFound, "\(path): no such file or directory")
             }
             guard status.isDirectory else { return [SpecSource(path: path)] }
-            let names = try FileDisk().list(path).filter(SpecFile.isSpec)
-            guard orNone || !names.isEmpty else {
-                throw CommandFailure(.failed, "\(path): directory has no *.yaml or *.yml files")
+            let names = try FileDisk().list(path)
+            var notes = SpecFile.skipNotes(for: names, in: path)
+            var sources: [SpecSource] = []
+            for name in names where SpecFile.isSpec(name) {
+                let source = SpecSource(path: path + (path.hasSuffix("/") ? "" : "/") + name)
+                if let reason = source.skipReason {
+                    notes.append(SpecFile.skipNote(source.path, because: reason))
+                } else {
+                    sources.append(source)
+                }
             }
-            return names.map { SpecSource(path: path + (path.hasSuffix("/") ? "" : "/") + $0) }
+            for note in notes where !quietly { Terminal.standardError.write(note + "\n") }
+            guard orNone || !sources.isEmpty else {
+                throw CommandFailure(
+                    .failed,
+                    "\(path): directory has no \(SpecFile.patterns) specs"
+                )
+            }
+            return sources
         } catch let error as DiskError {
             throw CommandFailure(.failed, "cannot read \(path): \(error.reason)")
+        }
+    }
+
+    /// Why this file is not read as a spec when it is found in a directory.
+    private var skipReason: String? {
+        if SpecFile.isPrimary(path) { return nil }
+        do {
+            let file = SpecFile(path: path, bytes: try read())
+            return file.isUnrelated ? "not a Kubernetes manifest" : nil
+        } catch {
+            return "\(error)"
         }
     }
 

@@ -107,7 +107,7 @@ import Testing
         }
     }
 
-    @Test func `only yaml files without a dot in front count`() async throws {
+    @Test func `hidden files and other endings are skipped with a note`() async throws {
         let desk = try Desk()
         try await desk.watching {
             for name in [".a.yaml", "a.yaml.swp", "a.txt"] {
@@ -115,6 +115,8 @@ import Testing
             }
             try desk.write("specs/b.yml", replicas: 3)
             try await eventually("the one is read") { desk.replicas == [3] }
+            let notes = desk.watcher.current.notes
+            #expect(notes.contains { $0.contains("/a.txt: note: skipped") })
             #expect(desk.watcher.current.problems.isEmpty)
         }
     }

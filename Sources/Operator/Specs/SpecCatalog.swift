@@ -53,6 +53,8 @@ package struct SpecCatalog: Sendable {
     private var doubled: [ClusterName: String] = [:]
     /// Mistakes as they stand, one text each, in the order of the files.
     package private(set) var problems: [String] = []
+    /// The files and objects that are skipped, one text each.
+    package private(set) var notes: [String] = []
     /// The files that are not accepted: unreadable, invalid, or in conflict with another file.
     package private(set) var rejections: [SpecRejection] = []
     /// True while some text has not settled, so that it should be looked at again soon.
@@ -69,6 +71,7 @@ package struct SpecCatalog: Sendable {
         let clusters: [Declared]
         let backups: Set<EtcdBackup>
         let problems: [String]
+        let notes: [String]
         let missing: [ClusterName]
     }
 
@@ -77,6 +80,7 @@ package struct SpecCatalog: Sendable {
             clusters: clusters,
             backups: Set(files.values.flatMap(\.backups)),
             problems: problems,
+            notes: notes,
             missing: missingNames
         )
     }
@@ -90,17 +94,21 @@ package struct SpecCatalog: Sendable {
     /// Takes one look at all files. A folder that could not be listed is named in `unreadable`;
     /// what was read from it before stays.
     ///
-    /// - Parameter folders: For each folder that was listed, and each file that was looked for by
-    ///   its name, the folder in which that was done.
+    /// - Parameters:
+    ///   - folders: For each folder that was listed, and each file that was looked for by its name,
+    ///     the folder in which that was done.
+    ///   - skipped: Notes on the directory entries that were not read.
     package mutating func look(
         _ readings: [String: Reading],
         in folders: [String: FileIdentity],
         unreadable: [String: String],
+        skipped: [String] = [],
         at now: Duration
     ) {
         looked = (now, isWatched(at: now) ? looked?.first ?? now : now)
         self.unreadable = unreadable
         self.folders = folders
+        notes = skipped
         closed = []
         rejections = []
         isSettling = false
@@ -113,6 +121,8 @@ package struct SpecCatalog: Sendable {
         var broken: [String] = []
         for (path, reading) in readings.sorted(by: { $0.key < $1.key }) {
             switch reading {
+            case .unreadable(let why) where mayBeUnrelated(path):
+                notes.append(SpecFile.skipNote(path, because: why))
             case .unreadable(let why):
                 broken.append("\(path): error: \(why)")
                 reject(path, because: "\(path): error: \(why)", isReadable: false)
@@ -157,10 +167,22 @@ package struct SpecCatalog: Sendable {
         doubled = [:]
         var claims: [ClusterName: [Declared]] = [:]
         for file in files.keys.sorted().compactMap({ files[$0] }) {
+            if file.isUnrelated, mayBeUnrelated(file.path) {
+                notes.append(SpecFile.skipNote(file.path, because: "not a Kubernetes manifest"))
+                continue
+            }
+            notes += file.skipped
             problems += file.errors
             if let error = file.errors.first { reject(file.path, because: error, isReadable: true) }
             for declaration in file.declarations {
                 let name = declaration.name
+                if !SpecFile.isPrimary(file.path), folders[file.path] == nil,
+                    let source = primarySource(of: name)
+                {
+                    let reason = "cluster \(name) is already declared in \(source)"
+                    notes.append(SpecFile.skipNote(file.path, because: reason))
+                    continue
+                }
                 claims[name, default: []].append(
                     Declared(
                         declaration: declaration,
@@ -194,6 +216,20 @@ package struct SpecCatalog: Sendable {
             // Only an absence that was seen without a break counts.
             if !isKnown || !isSeenToBeAbsent(old) { vanishedAt[name] = now }
         }
+    }
+
+    /// False for a file that the user named, and for one that has declared a cluster: damage to it
+    /// must not look like the cluster's removal.
+    private func mayBeUnrelated(_ path: String) -> Bool {
+        !SpecFile.isPrimary(path) && folders[path] == nil
+            && !declared.values.contains { $0.file == path }
+    }
+
+    /// The YAML file that a cluster runs from, while it may still declare the cluster. A copy such
+    /// as the saved output of `get -o json` neither blocks that file nor replaces it.
+    private func primarySource(of name: ClusterName) -> String? {
+        guard let file = declared[name]?.file, SpecFile.isPrimary(file) else { return nil }
+        return isUncertain(file) || files[file]?.names.contains(name) == true ? file : nil
     }
 
     /// Rejects a file for each cluster that it names now or declared before.

@@ -92,14 +92,14 @@ package struct SpecEdit: Hashable, Sendable {
         var edited = text
         var mark = Mark(line: 1, column: 1)
         do throws(YAMLError) {
-            let document = try SpecEdit.document(of: name, in: text, path)
+            let (document, object) = try SpecEdit.location(of: name, in: text, path)
             // The last value stays last, because its place is reported.
             var values = change.values
             values.insert(contentsOf: change.emptied, at: values.count - 1)
             for (path, value) in values {
                 let edit = try ScalarEdit(
                     of: edited,
-                    setting: ["spec"] + path,
+                    setting: object + ["spec"] + path,
                     to: value,
                     inDocument: document
                 )
@@ -130,22 +130,22 @@ package struct SpecEdit: Hashable, Sendable {
         change.apply(to: &after)
         bytes = after == before ? text : edited
         place = "\(path):\(mark)"
-        warnings = new.warnings.filter { !old.warnings.contains($0) }
+        warnings = new.warnings.filter { !old.warnings.contains($0) && !new.skipped.contains($0) }
     }
 
-    /// Which of the documents declares the cluster. The text is known to declare it once.
-    private static func document(
+    /// The document that declares the cluster, and the path to it there. The text is known to
+    /// declare it once.
+    private static func location(
         of name: ClusterName,
         in text: [UInt8],
         _ path: String
-    ) throws(YAMLError) -> Int {
-        let documents = try Node.parse(text)
-        let index = documents.firstIndex { node in
-            EtcdCluster.decode(FieldTree(node), in: path.parent).resource?.name == name
+    ) throws(YAMLError) -> (document: Int, path: [String]) {
+        for (index, node) in try Node.parse(text).enumerated() {
+            let found = ManifestObject.all(in: FieldTree(node)).first { object in
+                EtcdCluster.decode(object.tree, in: path.parent).resource?.name == name
+            }
+            if let found { return (index, found.path) }
         }
-        guard let index else {
-            fatalError("\(path) declares \(name), but none of its documents does")
-        }
-        return index
+        fatalError("\(path) declares \(name), but none of its documents does")
     }
 }

@@ -12,6 +12,11 @@ package struct SpecFile: Hashable, Sendable {
     /// With file, line and column, one for each mistake.
     package let errors: [String]
     package let warnings: [String]
+    /// Those of the warnings that report a skipped object of another kind.
+    package let skipped: [String]
+    /// True for a file such as `package.json` that does not claim to be a manifest. Its errors
+    /// count only if the user named it, not if it was found in a directory.
+    package let isUnrelated: Bool
     /// The clusters that the file names, including those in invalid documents.
     let names: [ClusterName]
 
@@ -23,7 +28,9 @@ package struct SpecFile: Hashable, Sendable {
         var backups: [EtcdBackup] = []
         var errors: [String] = []
         var warnings: [String] = []
+        var skipped: [String] = []
         var names: [ClusterName] = []
+        var isManifest = false
         do throws(YAMLError) {
             func read<Kind: Resource>(_ tree: FieldTree) -> Kind? {
                 let decoded = Kind.decode(tree, in: folder)
@@ -31,9 +38,18 @@ package struct SpecFile: Hashable, Sendable {
                 warnings += decoded.warnings.map { $0.described(in: path) }
                 return decoded.resource
             }
-            for node in try Node.parse(bytes) where !node.isNull {
-                let tree = FieldTree(node)
-                if tree["kind"]?.value == .string(EtcdBackup.kind) {
+            let documents = try Node.parse(bytes).filter { !$0.isNull }.map { FieldTree($0) }
+            isManifest = documents.contains { ManifestObject.isManifest($0) }
+            let fileName = path.lastComponent.lowercased()
+            let isKustomization = fileName.prefix { $0 != "." } == "kustomization"
+            for object in documents.flatMap({ ManifestObject.all(in: $0) }) {
+                let tree = object.tree
+                if let warning = object.skipWarning {
+                    skipped.append(warning.described(in: path))
+                } else if isKustomization, !isManifest {
+                    // Kustomize requires neither apiVersion nor kind.
+                    skipped.append("\(path): warning: skipped a kustomization")
+                } else if tree["kind"]?.value == .string(EtcdBackup.kind) {
                     if let backup: EtcdBackup = read(tree) { backups.append(backup) }
                 } else if let cluster: EtcdCluster = read(tree) {
                     declarations.append(Declaration(cluster, text: tree, in: folder))
@@ -43,7 +59,9 @@ package struct SpecFile: Hashable, Sendable {
                 }
             }
         } catch {
-            errors.append(error.described(in: path, text: String(decoding: bytes, as: UTF8.self)))
+            let text = String(decoding: SourceText.utf8(bytes), as: UTF8.self)
+            errors.append(error.described(in: path, text: text))
+            isManifest = text.contains(EtcdCluster.group) || text.contains(EtcdCluster.kind)
         }
         for name in SpecFile.doubled(declarations.map(\.cluster)) {
             errors.append("\(path): error: cluster \(name) is declared twice in this file")
@@ -54,7 +72,9 @@ package struct SpecFile: Hashable, Sendable {
         self.declarations = errors.isEmpty ? declarations : []
         self.backups = errors.isEmpty ? backups : []
         self.errors = errors
-        self.warnings = warnings
+        self.warnings = warnings + skipped
+        self.skipped = skipped
+        isUnrelated = !isManifest && !SpecFile.isPrimary(path)
         self.names = names
     }
 
@@ -82,10 +102,5 @@ package struct SpecFile: Hashable, Sendable {
     private static func doubled(_ resources: [some Resource]) -> [ClusterName] {
         let names = resources.map(\.metadata.clusterName)
         return Set(names).sorted().filter { name in names.count { $0 == name } > 1 }
-    }
-
-    /// True for the names that are looked for in a directory.
-    package static func isSpec(_ name: String) -> Bool {
-        !name.hasPrefix(".") && (name.hasSuffix(".yaml") || name.hasSuffix(".yml"))
     }
 }

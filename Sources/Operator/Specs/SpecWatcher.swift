@@ -58,9 +58,10 @@ package final class SpecWatcher: Sendable {
         var folders: [String: FileIdentity] = [:]
         var listed: Set<FileIdentity> = []
         var unreadable: [String: String] = [:]
+        var skipped: [String] = []
         for path in paths {
             do throws(DiskError) {
-                try look(at: path, &readings, &folders, &listed)
+                try look(at: path, &readings, &folders, &listed, &skipped)
             } catch {
                 unreadable[path] =
                     error.kind == .notFound ? "no such file or directory" : error.description
@@ -69,7 +70,7 @@ package final class SpecWatcher: Sendable {
         let now = monotonicNow()
         let (hasChanged, isSettling) = catalog.withLock { catalog in
             let before = catalog.declarations
-            catalog.look(readings, in: folders, unreadable: unreadable, at: now)
+            catalog.look(readings, in: folders, unreadable: unreadable, skipped: skipped, at: now)
             return (before != catalog.declarations, catalog.isSettling)
         }
         if hasChanged { changed.yield() }
@@ -82,7 +83,8 @@ package final class SpecWatcher: Sendable {
         at path: String,
         _ readings: inout [String: SpecCatalog.Reading],
         _ folders: inout [String: FileIdentity],
-        _ listed: inout Set<FileIdentity>
+        _ listed: inout Set<FileIdentity>,
+        _ skipped: inout [String]
     ) throws(DiskError) {
         let status = try disk.status(path)
         guard let status, status.isDirectory else {
@@ -97,7 +99,9 @@ package final class SpecWatcher: Sendable {
         _ = watch.add(path)
         // One folder may be named in two ways; its files are declared once.
         guard listed.insert(status.identity).inserted else { return }
-        for name in try disk.list(path) where SpecFile.isSpec(name) {
+        let names = try disk.list(path)
+        skipped += SpecFile.skipNotes(for: names, in: path)
+        for name in names where SpecFile.isSpec(name) {
             read("\(path)/\(name)", into: &readings)
         }
         folders[path] = status.identity
