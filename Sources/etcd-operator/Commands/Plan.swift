@@ -42,25 +42,25 @@ struct Plan: AsyncParsableCommand {
     @Option(
         name: .shortAndLong,
         help: ArgumentHelp(
-            "Preview the changes in this spec file, or - for standard input.",
+            "Preview a spec file, a directory, or - for standard input. Can be repeated.",
             valueName: "file"
         ),
         completion: .file()
     )
-    var filename: String?
+    var filename: [String] = []
 
     @OptionGroup var watching: WatchOptions
     @OptionGroup var state: StateOptions
 
     func validate() throws {
-        if filename != nil, watching.watch {
+        if !filename.isEmpty, watching.watch {
             throw ValidationError("--watch and --filename cannot be used together")
         }
     }
 
     func run() async throws {
         let directory = try state.open()
-        if let filename { return try await foresee(filename, in: directory) }
+        guard filename.isEmpty else { return try await foresee(in: directory) }
         guard !watching.watch else { return try await watch(directory) }
         let reports = try reports(in: directory)
         if reports.isEmpty, format?.isTable ?? true {
@@ -76,26 +76,36 @@ struct Plan: AsyncParsableCommand {
         }
     }
 
-    private func foresee(_ path: String, in directory: StateDirectory) async throws {
-        let file = SpecFile(path: path, bytes: try SpecSource(path: path).read())
-        for warning in file.warnings { Terminal.standardError.write(warning + "\n") }
-        guard file.errors.isEmpty else {
-            for error in file.errors.dropLast() { Terminal.standardError.write(error + "\n") }
-            throw CommandFailure(.failed, file.errors.last ?? "")
-        }
-        let wanted = try file.declarations.filter {
-            try scope.words.isEmpty || scope.contains($0.name)
-        }
-        if wanted.isEmpty {
-            throw CommandFailure(.notFound, "\(path) declares no matching cluster")
+    private func foresee(in directory: StateDirectory) async throws {
+        let sources = try filename.flatMap { try SpecSource.files(at: $0) }
+        let files = try sources.map { SpecFile(path: $0.path, bytes: try $0.read()) }
+        for warning in files.flatMap(\.warnings) { Terminal.standardError.write(warning + "\n") }
+        let errors = files.flatMap(\.errors)
+        if let last = errors.last {
+            for error in errors.dropLast() { Terminal.standardError.write(error + "\n") }
+            throw CommandFailure(.failed, last)
         }
         let preview = try Preview(directory)
         var reports: [ForecastReport] = []
-        for cluster in wanted {
-            let forecast = try await preview.forecast(of: cluster)
-            reports.append(
-                ForecastReport(wanted: cluster.cluster, file: path, forecast: forecast)
-            )
+        for file in files {
+            for cluster in file.declarations {
+                guard try scope.words.isEmpty || scope.contains(cluster.name) else { continue }
+                if let other = reports.first(where: { $0.wanted.name == cluster.name }) {
+                    throw CommandFailure(
+                        .failed,
+                        "cluster \(cluster.name) is declared in \(other.file) and \(file.path)",
+                        remedy: "remove one of the declarations"
+                    )
+                }
+                let forecast = try await preview.forecast(of: cluster)
+                reports.append(
+                    ForecastReport(wanted: cluster.cluster, file: file.path, forecast: forecast)
+                )
+            }
+        }
+        if reports.isEmpty {
+            let paths = filename.joined(separator: ", ")
+            throw CommandFailure(.notFound, "\(paths) declares no matching cluster")
         }
         let layout = Layout(width: Terminal.standardOutput.columns)
         let text =
@@ -106,7 +116,7 @@ struct Plan: AsyncParsableCommand {
         guard let first = refused.first else { return }
         throw CommandFailure(
             .unsafe,
-            "the edit to \(first.wanted.name.argument) would be refused; fix \(path)"
+            "the edit to \(first.wanted.name.argument) would be refused; fix \(first.file)"
         )
     }
 

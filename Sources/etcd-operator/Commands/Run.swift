@@ -28,11 +28,18 @@ struct Run: AsyncParsableCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Spec files, or directories of *.yaml and *.yml files.",
+            "Spec files, or directories of *.yaml, *.yml and *.json files.",
             discussion: "If omitted, only clusters already in the state directory are managed."
         )
     )
     var specs: [String] = []
+
+    @Option(
+        name: .shortAndLong,
+        help: ArgumentHelp("A spec file or directory. Can be repeated.", valueName: "file"),
+        completion: .file()
+    )
+    var filename: [String] = []
 
     @OptionGroup var state: StateOptions
 
@@ -70,7 +77,7 @@ struct Run: AsyncParsableCommand {
         }
         var configuration = OperatorConfiguration(
             stateDirectory: state.path,
-            specPaths: specs,
+            specPaths: specs + filename,
             memberBinary: memberBinary,
             stopOnExit: stopOnExit
         )
@@ -115,16 +122,22 @@ struct Run: AsyncParsableCommand {
         // Those go on whatever has become of the files, whose disk may hang.
         let known = try? StateDirectory(existing: state.path).clusters()
         guard known?.isEmpty ?? true else { return }
-        for path in specs where unsafe access(path, F_OK) != 0 {
+        let paths = specs + filename
+        for path in paths where unsafe access(path, F_OK) != 0 {
             throw CommandFailure(.notFound, "\(path): no such file or directory")
         }
-        for path in specs {
-            guard let sources = try? SpecSource.files(at: path, orNone: true), sources.isEmpty
-            else { continue }
-            Terminal.standardError.write("\(path): directory has no *.yaml or *.yml files yet\n")
+        var sources: [SpecSource] = []
+        for path in paths {
+            // The operator reports skipped files once it watches them.
+            let found = try SpecSource.files(at: path, orNone: true, quietly: true)
+            sources += found
+            guard found.isEmpty else { continue }
+            Terminal.standardError.write(
+                "\(path): directory has no \(SpecFile.patterns) specs yet\n"
+            )
         }
-        let sources = try specs.flatMap { try SpecSource.files(at: $0, orNone: true) }
-        let files = try sources.map { SpecFile(path: $0.path, bytes: try $0.read()) }
+        var files = try sources.map { SpecFile(path: $0.path, bytes: try $0.read()) }
+        files.removeAll { $0.errors.isEmpty && $0.declarations.isEmpty && !$0.skipped.isEmpty }
         guard !files.isEmpty, files.allSatisfy({ !$0.errors.isEmpty }) else { return }
         for problem in files.flatMap(\.errors) {
             Terminal.standardError.write(problem.hasSuffix("\n") ? problem : problem + "\n")
