@@ -30,7 +30,14 @@ package struct FieldRefusal: Sendable {
             )
         }
 
+    /// Found in objects that were exported from Kubernetes.
+    private static let exported =
+        [
+            "metadata.finalizers", "metadata.ownerReferences", "metadata.generateName",
+            "metadata.selfLink", "metadata.deletionTimestamp",
+            "metadata.deletionGracePeriodSeconds",
+        ].map { FieldRefusal($0, severity: .warning, "has no effect outside Kubernetes") }
+
     /// What no kind takes from a file.
-    static let common =
-        written + later("metadata.finalizers", "metadata.ownerReferences", "metadata.generateName")
+    static let common = written + exported
 }

@@ -7,6 +7,8 @@ package enum Progress: Hashable, Sendable {
     case started(stateDirectory: String, isNew: Bool, adopted: Int)
     /// A spec file that was not accepted, with file, line and column; once per change of the file.
     case specProblem(String)
+    /// A file or object that was skipped because it is not a spec.
+    case specNote(String)
     /// A cluster's status after a pass, when it differs from the one before.
     case status(ClusterName, ClusterStatus)
     /// Something happened to a cluster; also in its list of events.

@@ -235,7 +235,9 @@ package final class LocalOperator: Sendable {
             report.yield(.specProblem(problem))
             logger.warning("spec rejected", metadata: ["problem": "\(problem)"])
         }
-        told = Set(problems)
+        let notes = specs.current.notes
+        for note in notes where !told.contains(note) { report.yield(.specNote(note)) }
+        told = Set(problems + notes)
     }
 
     private func startWorkers(

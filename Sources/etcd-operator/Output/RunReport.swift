@@ -43,6 +43,7 @@ struct RunReport {
             let lines = text.split(separator: "\n").map(String.init)
             let after = "  The file is reloaded when it changes; accepted specs stay in effect."
             return (lines + [after]).map { Line(text: $0, isProblem: true) }
+        case .specNote(let text): return [Line(text: text, isProblem: true)]
         case .event(let event):
             if event.reason == "Discarded" { forget(event.cluster) }
             return [line(for: event)]
