@@ -63,9 +63,10 @@ extension EtcdCluster {
             "spec.backup.timeZone",
             \.spec.backup.timeZone,
             .timeZone,
-            "IANA time zone of the schedule. A run in the hour skipped by daylight saving time "
-                + "happens right after that hour. A run in the repeated hour happens once, unless "
-                + "the schedule covers every hour."
+            "IANA time zone of the backup and drill schedules, unless they start with CRON_TZ=ZONE "
+                + "or TZ=ZONE. A run in the hour skipped by daylight saving time happens right "
+                + "after that hour. A run in the repeated hour happens once, unless the schedule "
+                + "covers every hour."
         ),
         .text(
             "spec.backup.store.file.path",
@@ -460,6 +461,16 @@ extension EtcdCluster {
                 ? "requires a backup store; set spec.backup.store.file.path or "
                     + "spec.backup.store.s3"
                 : nil
+        },
+        .warning("spec.backup.timeZone", and: "spec.backup.schedule", "spec.backup.verify.schedule")
+        { subject in
+            let backup = subject.cluster.spec.backup
+            let schedules: [Schedule] = [backup.schedule, backup.drillSchedule].compactMap { $0 }
+            let zones: [String] = schedules.map { $0.timeZone ?? backup.timeZone }
+            guard backup.timeZone != "UTC", let zone = zones.first, !zones.contains(backup.timeZone)
+            else { return nil }
+            return "has no effect, because the schedule's prefix selects \(zone); remove this "
+                + "field or the prefix"
         },
         .warning("spec.backup.store.file.path") { subject in
             let folder = subject.cluster.spec.backup.store.folder ?? ""

@@ -7,6 +7,8 @@ extension Schedule {
     /// - Parameter offset: How many seconds the clocks are ahead of UTC, at a moment in seconds
     ///   since 1970.
     package func next(after moment: Timestamp, offset: (Int64) -> Int64) -> Timestamp? {
+        guard case .calendar(let fields) = timing else { return next(after: moment) }
+        let isHourly = fields.isHourly
         var start = moment.seconds
         while true {
             let present = offset(start)
@@ -32,6 +34,19 @@ extension Schedule {
             let next = next(after: Timestamp(seconds: from - 60))
             return next.map { Timestamp(seconds: $0.seconds - later) }
         }
+    }
+
+    /// Whether a run falls after `start` and not after `end`. For callers that do not record the
+    /// previous run: intervals count from 1970, so that a restart does not postpone them.
+    package func isDue(after start: Timestamp, until end: Timestamp, offset: (Int64) -> Int64)
+        -> Bool
+    {
+        if case .every(let interval) = timing {
+            let before = Int64(floorDividing: start.seconds, by: interval)
+            return before < Int64(floorDividing: end.seconds, by: interval)
+        }
+        guard let due = next(after: start, offset: offset) else { return false }
+        return due <= end
     }
 
     /// The clocks have shown this time before, less than a day ago.

@@ -4,15 +4,85 @@
 ///     30 4 * * 7               Sundays at 4:30
 ///     0 0 13 * FRI             each 13th, and each Friday
 ///     @daily                   the same as 0 0 * * *
+///     @every 1h30m             90 minutes after the previous run
+///     TZ=Asia/Tokyo 0 3 * * *  at 3:00 in Tokyo; CRON_TZ= means the same
 ///
 /// The five fields are minute, hour, day of the month, month and day of the week. Each is a list of
-/// `*`, a value or a range `a-b`, and every nth of it with `/n` (`a/n` runs from `a` to the end).
+/// `*` (or `?`), a value or a range `a-b`, and every nth of it with `/n` (`a/n` runs from `a` to
+/// the end, which for weekdays is Saturday).
 /// Months and weekdays have names, 0 and 7 are both Sunday. As in cron, once both fields of days
 /// are restricted, either suffices; a field is restricted unless it has a `*` of its own in its
 /// list (`*/2` restricts, as for a CronJob of Kubernetes).
 package struct Schedule: Hashable, Sendable {
     /// As it was written.
     package let text: String
+    /// The zone of a `CRON_TZ=` or `TZ=` prefix.
+    package let timeZone: String?
+    let timing: Timing
+
+    enum Timing: Hashable, Sendable {
+        case calendar(CronFields)
+        case every(seconds: Int64)
+    }
+
+    package static let expectation: String = {
+        let names = ScheduleField.shorthands.map(\.name).joined(separator: ", ")
+        return "a cron expression with five fields such as \"30 4 * * SUN\", an interval such as "
+            + "\"@every 6h\", or one of \(names)"
+    }()
+
+    /// Reads a schedule; the error says which part is wrong, and what it takes.
+    package init(parsing text: String) throws(ValueError) {
+        var words = text.split(whereSeparator: \.isWhitespace)
+        var zone: String?
+        if let first = words.first, first.hasPrefix("CRON_TZ=") || first.hasPrefix("TZ=") {
+            let name = String(first.drop { $0 != "=" }.dropFirst())
+            guard TextRule.timeZone.accepts(name) else {
+                throw Schedule.error("the prefix needs \(TextRule.timeZone.expectation)")
+            }
+            zone = name
+            words.removeFirst()
+        }
+        self.text = text
+        timeZone = zone
+        timing = try Schedule.parse(words)
+    }
+
+    private static func parse(_ words: [Substring]) throws(ValueError) -> Timing {
+        guard let name = words.first?.lowercased(), name.hasPrefix("@") else {
+            return .calendar(try CronFields(words))
+        }
+        if name == "@every" {
+            guard words.count == 2, let interval = try? Duration(parsing: String(words[1])),
+                interval >= .seconds(1)
+            else { throw error("@every needs a duration of at least 1s, such as 90m or 1h30m") }
+            return .every(seconds: interval.components.seconds)
+        }
+        guard let known = ScheduleField.shorthands.first(where: { $0.name == name }) else {
+            let hint = Suggestion.hint(for: name, among: ScheduleField.shorthands.map(\.name))
+            throw ValueError(expected: expectation, hint: hint)
+        }
+        guard words.count == 1 else { throw error("nothing may follow \(name)") }
+        return .calendar(try CronFields(known.meaning.split(separator: " ")))
+    }
+
+    fileprivate static func error(_ reason: String) -> ValueError {
+        ValueError(expected: expectation, hint: "; \(reason)")
+    }
+
+    /// The first time after a moment, in UTC; nil when there is none, as for February 30.
+    package func next(after moment: Timestamp) -> Timestamp? {
+        switch timing {
+        case .calendar(let fields): return fields.next(after: moment)
+        case .every(let interval):
+            let (seconds, overflow) = moment.seconds.addingReportingOverflow(interval)
+            return overflow ? nil : Timestamp(seconds: seconds)
+        }
+    }
+}
+
+/// The five fields of a cron expression.
+struct CronFields: Hashable, Sendable {
     private let minutes: UInt64
     private let hours: UInt64
     private let days: UInt64
@@ -23,26 +93,11 @@ package struct Schedule: Hashable, Sendable {
     /// Every hour counts, whatever it is called.
     let isHourly: Bool
 
-    package static let expectation =
-        "a cron expression with five fields such as \"30 4 * * SUN\", or one of "
-        + ScheduleField.shorthands.map(\.name).joined(separator: ", ")
-
-    /// Reads a cron expression; the error says which field is wrong, and what it takes.
-    package init(parsing text: String) throws(ValueError) {
-        var source = text
-        if text.hasPrefix("@") {
-            let name = text.lowercased()
-            guard let known = ScheduleField.shorthands.first(where: { $0.name == name }) else {
-                let names = ScheduleField.shorthands.map(\.name)
-                let hint = Suggestion.hint(for: text, among: names)
-                throw ValueError(expected: Schedule.expectation, hint: hint)
-            }
-            source = known.meaning
-        }
-        let parts = source.split { $0 == " " || $0 == "\t" }
+    init(_ parts: [Substring]) throws(ValueError) {
         guard parts.count == ScheduleField.all.count else {
             let found = parts.count == 1 ? "there is 1 field" : "there are \(parts.count) fields"
-            throw ValueError(expected: Schedule.expectation, hint: "; \(found)")
+            let advice = parts.count > 5 ? "; remove any field for seconds or years" : ""
+            throw Schedule.error(found + advice)
         }
         var fields: [ScheduleField.Values] = []
         for (index, part) in parts.enumerated() {
@@ -50,11 +105,9 @@ package struct Schedule: Hashable, Sendable {
                 fields.append(try ScheduleField.all[index].values(part))
             } catch {
                 let name = ScheduleField.all[index].name
-                let hint = "; field \(index + 1), the \(name): \(error.description)"
-                throw ValueError(expected: Schedule.expectation, hint: hint)
+                throw Schedule.error("field \(index + 1), the \(name): \(error.description)")
             }
         }
-        self.text = text
         minutes = fields[0].mask
         hours = fields[1].mask
         days = fields[2].mask
@@ -70,11 +123,11 @@ package struct Schedule: Hashable, Sendable {
 
     /// The first time after a moment, a whole minute, by clocks that show UTC; nil when there is
     /// none, as for February 30.
-    package func next(after moment: Timestamp) -> Timestamp? {
+    func next(after moment: Timestamp) -> Timestamp? {
         let minute = Int64(floorDividing: moment.seconds, by: 60) + 1
         let today = Int64(floorDividing: minute, by: 1440)
         var earliest = minute - today * 1440
-        for day in today...today + Schedule.horizon {
+        for day in today...today + CronFields.horizon {
             if runs(on: day), let minute = firstMinute(from: earliest) {
                 let (seconds, overflow) = (day * 1440 + minute).multipliedReportingOverflow(by: 60)
                 return overflow ? nil : Timestamp(seconds: seconds)
@@ -162,8 +215,9 @@ struct ScheduleField {
             let parts = item.split(separator: "/", omittingEmptySubsequences: false)
             guard parts.count <= 2 else { throw Mistake(description: "\"\(item)\" has two steps") }
             let step = try parts.count == 2 ? step(parts[1]) : nil
-            if parts[0] == "*", step ?? 1 == 1 { values.isRestricted = false }
-            let span = try span(parts[0], hasStep: step != nil)
+            let isWildcard = parts[0] == "*" || parts[0] == "?"
+            if isWildcard, step ?? 1 == 1 { values.isRestricted = false }
+            let span = try isWildcard ? range : span(parts[0], hasStep: step != nil)
             for value in stride(from: span.lowerBound, through: span.upperBound, by: step ?? 1) {
                 values.mask |= 1 << UInt64(value)
             }
@@ -178,15 +232,16 @@ struct ScheduleField {
         return step
     }
 
-    /// `*`, `a` or `a-b`; a single value with a step runs to the end.
+    /// `a` or `a-b`; a single value with a step runs to the end.
     private func span(_ text: Substring, hasStep: Bool) throws(Mistake) -> ClosedRange<Int> {
-        if text == "*" { return range }
         let ends = text.split(separator: "-", omittingEmptySubsequences: false)
         guard ends.count <= 2 else {
             throw Mistake(description: "expected a range such as 1-5, found \"\(text)\"")
         }
         let first = try value(ends[0])
-        let last = try ends.count == 2 ? value(ends[1]) : (hasStep ? range.upperBound : first)
+        // Weekday 7 is only another name for Sunday, so `1/2` must not reach it.
+        let end = words.isEmpty ? range.upperBound : max(first, range.lowerBound + words.count - 1)
+        let last = try ends.count == 2 ? value(ends[1]) : (hasStep ? end : first)
         guard first <= last else {
             throw Mistake(description: "\"\(text)\" runs backwards")
         }

@@ -30,6 +30,15 @@ import Testing
             ("0 0 1 1 *", "2026-11-22T00:00:00Z", "2027-01-01T00:00:00Z"),
             ("  0\t0  1 1 * ", "2026-11-22T00:00:00Z", "2027-01-01T00:00:00Z"),
             ("0/9999 * * * *", "2026-11-22T10:15:00Z", "2026-11-22T11:00:00Z"),
+            ("0 3 ? * *", "2026-11-22T10:15:00Z", "2026-11-23T03:00:00Z"),
+            ("0 0 ? * TUE", "2026-11-22T10:15:00Z", "2026-11-24T00:00:00Z"),
+            ("0 0 1 * ?", "2026-11-22T10:15:00Z", "2026-12-01T00:00:00Z"),
+            ("0 0 * * 1/2", "2026-11-20T00:00:00Z", "2026-11-23T00:00:00Z"),
+            ("0 0 * * 7/2", "2026-11-20T00:00:00Z", "2026-11-22T00:00:00Z"),
+            ("0 3 * * *\n", "2026-11-22T10:15:00Z", "2026-11-23T03:00:00Z"),
+            (" @daily ", "2026-11-22T10:15:00Z", "2026-11-23T00:00:00Z"),
+            ("@every 1h30m", "2026-11-22T10:15:07.5Z", "2026-11-22T11:45:07Z"),
+            ("TZ=UTC @every 45s", "2026-11-22T10:15:00Z", "2026-11-22T10:15:45Z"),
             ("@hourly", "2026-11-22T10:15:00Z", "2026-11-22T11:00:00Z"),
             ("@daily", "2026-11-22T00:00:00Z", "2026-11-23T00:00:00Z"),
             ("@Midnight", "2026-11-22T10:15:00Z", "2026-11-23T00:00:00Z"),
@@ -53,7 +62,8 @@ import Testing
     @Test(
         arguments: [
             ("", "; there are 0 fields"), ("5", "; there is 1 field"),
-            ("* * * *", "; there are 4 fields"), ("* * * * * *", "; there are 6 fields"),
+            ("* * * *", "; there are 4 fields"),
+            ("* * * * * *", "; there are 6 fields; remove any field for seconds or years"),
             ("60 * * * *", "; field 1, the minute: expected 0 to 59, found \"60\""),
             ("* 24 * * *", "; field 2, the hour: expected 0 to 23, found \"24\""),
             ("* * 0 * *", "; field 3, the day of the month: expected 1 to 31, found \"0\""),
@@ -86,8 +96,11 @@ import Testing
             ("1, * * * *", "; field 1, the minute: expected 0 to 59, found \"\""),
             ("-1 * * * *", "; field 1, the minute: expected 0 to 59, found \"\""),
             ("+1 * * * *", "; field 1, the minute: expected 0 to 59, found \"+1\""),
-            ("* ? * * *", "; field 2, the hour: expected 0 to 23, found \"?\""),
-            ("@dayly", "; did you mean \"@daily\"?"), ("@reboot", ""), ("@every 1h", ""),
+            ("@every 6", "; @every needs a duration of at least 1s, such as 90m or 1h30m"),
+            ("@every 0s", "; @every needs a duration of at least 1s, such as 90m or 1h30m"),
+            ("@daily 3", "; nothing may follow @daily"),
+            ("TZ=../a @daily", "; the prefix needs a time zone such as UTC or Europe/Paris"),
+            ("@dayly", "; did you mean \"@daily\"?"), ("@reboot", ""),
         ]
     )
     func `a text that is no schedule is refused with the field that is wrong`(
@@ -139,6 +152,25 @@ import Testing
                 _ = schedule.next(after: Timestamp(seconds: Int64(random.below(4_000_000_000))))
             }
         }
+    }
+
+    @Test(arguments: ["CRON_TZ=Asia/Tokyo 0 3 * * *", "TZ=Asia/Tokyo  @daily"])
+    func `a prefix selects the time zone`(text: String) throws {
+        var spec = ClusterSpec()
+        spec.maintenance.defragment.schedule = try Schedule(parsing: text)
+        let names: [String] = spec.timeZones.map { $0.name }
+        #expect(names == ["UTC", "Asia/Tokyo"])
+    }
+
+    @Test func `an interval comes due for a caller that polls every minute`() throws {
+        let schedule = try Schedule(parsing: "@every 6h")
+        var runs = 0
+        for second in stride(from: Int64(7), to: 86_400, by: 60) {
+            let start = Timestamp(seconds: second)
+            let end = Timestamp(seconds: second + 60)
+            if schedule.isDue(after: start, until: end, offset: paris) { runs += 1 }
+        }
+        #expect(runs == 4)
     }
 
     /// Paris in 2026: an hour ahead, and two from March 29 to October 25, changed at 01:00 UTC.
@@ -238,7 +270,8 @@ private struct NaiveSchedule {
                 field.tests.append { $0 == first }
             case 3:
                 field.texts.append("\(first)/\(step)")
-                field.tests.append { $0 >= first && ($0 - first) % step == 0 }
+                let end = range.upperBound == 7 ? max(first, 6) : range.upperBound
+                field.tests.append { (first...end).contains($0) && ($0 - first) % step == 0 }
             case 4:
                 field.texts.append("\(first)-\(last)")
                 field.tests.append { $0 >= first && $0 <= last }
