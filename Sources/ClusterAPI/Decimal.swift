@@ -28,15 +28,15 @@ struct Decimal: Hashable {
             }
             rest.removeFirst()
         }
-        guard count > 0, !seenPoint || afterPoint > 0 else { return nil }
+        guard count > 0 else { return nil }
         self.digits = digits
         fractionDigits = afterPoint
         self.rest = rest
     }
 
     /// The number times `unit` times ten to the power of `tens`; nil unless that is a whole number
-    /// that fits.
-    func scaled(by unit: Int64, tens: Int) -> Int64? {
+    /// that fits. With `roundsUp`, a fraction is rounded away from zero instead.
+    func scaled(by unit: Int64, tens: Int, roundsUp: Bool = false) -> Int64? {
         var (high, low) = digits.multipliedFullWidth(by: UInt64(unit))
         guard !(high == 0 && low == 0) else { return 0 }
         var power = tens - fractionDigits
@@ -45,14 +45,18 @@ struct Decimal: Hashable {
             (high, low) = low.multipliedFullWidth(by: 10)
             power -= 1
         }
+        var carry: UInt64 = 0
         while power < 0 {
             let (topQuotient, topRemainder) = high.quotientAndRemainder(dividingBy: 10)
             let divided = UInt64(10).dividingFullWidth((topRemainder, low))
-            guard divided.remainder == 0 else { return nil }
+            if divided.remainder != 0 { carry = 1 }
             (high, low) = (topQuotient, divided.quotient)
             power += 1
         }
-        guard high == 0, low <= UInt64(Int64.max) else { return nil }
+        guard carry == 0 || roundsUp, high == 0, low <= UInt64(Int64.max) - carry else {
+            return nil
+        }
+        low += carry
         return isNegative ? -Int64(low) : Int64(low)
     }
 }

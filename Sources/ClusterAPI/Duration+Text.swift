@@ -1,7 +1,9 @@
-/// Durations as users write them: `100ms`, `1h30m`, `7d`, `1.5s`; units `d h m s ms us ns`, each at
-/// most once and from large to small.
+/// Durations as Go reads them, plus days: `100ms`, `1h30m`, `7d`, `1.5s`. The units are
+/// `d h m s ms us ns`, in any order; `µs` means `us`.
 extension Duration {
     package static let expectation = "a duration such as 100ms, 30s, 1h30m or 7d"
+
+    static let missingUnitHint = "; the number needs a unit: ms, s, m, h or d"
 
     private static let units: [(suffix: String, nanoseconds: Int64)] = [
         ("d", 86_400_000_000_000), ("h", 3_600_000_000_000), ("m", 60_000_000_000),
@@ -15,18 +17,21 @@ extension Duration {
     }
 
     private static func nanoseconds(parsing text: String) throws(ValueError) -> Int64 {
-        if text == "0" { return 0 }
-        var rest = text
+        var rest = text.hasPrefix("+") ? String(text.dropFirst()) : text
+        if rest == "0" { return 0 }
         var total: Int64 = 0
-        var lastUnit = -1
         guard !rest.isEmpty else { throw ValueError(expected: expectation) }
         while !rest.isEmpty {
             guard let first = rest.utf8.first, first != UInt8(ascii: "-"),
                 first != UInt8(ascii: "+"), let decimal = Decimal(prefixOf: rest)
             else { throw ValueError(expected: expectation) }
             let suffix = decimal.rest.prefix { !$0.isNumber && $0 != "." }
-            guard let unit = units.firstIndex(where: { $0.suffix == suffix }), unit > lastUnit
-            else { throw ValueError(expected: expectation) }
+            // Go accepts both the micro sign and the Greek letter.
+            let name = suffix == "\u{B5}s" || suffix == "\u{3BC}s" ? "us" : String(suffix)
+            guard let unit = units.firstIndex(where: { $0.suffix == name }) else {
+                let isBare = decimal.rest.isEmpty
+                throw ValueError(expected: expectation, hint: isBare ? missingUnitHint : "")
+            }
             guard let part = decimal.scaled(by: units[unit].nanoseconds, tens: 0) else {
                 throw ValueError(expected: "a whole number of nanoseconds below 292 years")
             }
@@ -35,7 +40,6 @@ extension Duration {
                 throw ValueError(expected: "a whole number of nanoseconds below 292 years")
             }
             total = sum
-            lastUnit = unit
             rest = String(decimal.rest.dropFirst(suffix.count))
         }
         return total

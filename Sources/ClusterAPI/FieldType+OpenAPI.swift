@@ -2,9 +2,10 @@
 /// Common Expression Language for what a form cannot say.
 ///
 /// What an API server accepts the operator accepts too, but for a few rare texts of which neither
-/// language can say what is wrong with them: fractions of a byte, ranges of a schedule that run
-/// backwards, days that never come. Those are reported by the operator. The other way around, an
-/// API server refuses some odd spellings: `0.25m` and `100000us` are 15s and 100ms.
+/// language can say what is wrong with them: ranges of a schedule that run backwards, days that
+/// never come, intervals below a second. Those are reported by the operator. The other way around,
+/// an API server refuses some odd spellings: `0.25m` and `100000us` are 15s and 100ms, and a
+/// version must be in quotes.
 extension FieldType {
     package var openAPI: FieldTree {
         switch self {
@@ -114,7 +115,8 @@ extension FieldType {
     }
 
     private static let quantityPattern =
-        "^([0-9]+(\\.[0-9]+)?|\\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$"
+        "^\\+?(([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?"
+        + "|[1-9][0-9]{6,}m)$"
 
     /// Each unit with so many digits after its point that it stays a multiple of `step`.
     private static func durationPattern(_ step: Duration) -> String {
@@ -123,9 +125,11 @@ extension FieldType {
         let parts = zip(units, digits).map { unit, digits in
             let digit = digits == 1 ? "[0-9]" : "[0-9]{1,\(digits)}"
             let fraction = digits == 0 ? "" : "(\\.\(digit))?"
-            return "([0-9]+\(fraction)\(unit))?"
+            return "[0-9]+\(fraction)\(unit)"
         }
-        return "^(0|\(parts.joined()))$"
+        // Days come first, where `CELRule.duration` looks for them.
+        let smaller = parts.dropFirst().joined(separator: "|")
+        return "^(0|(\(parts[0]))?(\(smaller))*)$"
     }
 
     /// A bound, in the greatest unit of which it is a multiple.
@@ -147,10 +151,13 @@ extension Schedule {
         let fields = zip(numbers, ScheduleField.all).map { number, field in
             let words = field.words.joined(separator: "|")
             let value = field.words.isEmpty ? number : "\(number)|(?i:\(words)))"
-            let item = "(\\*|\(value)(-\(value))?)(/[1-9][0-9]{0,3})?"
+            let item = "([*?]|\(value)(-\(value))?)(/[1-9][0-9]{0,3})?"
             return "\(item)(,\(item))*"
         }
         let names = ScheduleField.shorthands.map { $0.name.dropFirst() }.joined(separator: "|")
-        return "^(|@(\(names))|\(fields.joined(separator: " +")))$"
+        let zone = "((CRON_)?TZ=[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}\\s+)?"
+        let interval = "@every\\s+([0-9]+(\\.[0-9]{1,3})?(d|h|ms|m|s))+"
+        let calendar = fields.joined(separator: "\\s+")
+        return "^(|\\s*\(zone)(@(?i:\(names))|\(interval)|\(calendar))\\s*)$"
     }()
 }

@@ -1,7 +1,7 @@
 /// A number of bytes as Kubernetes writes it: `8Gi`, `1.5Mi`, `500M`, `1e9`, `1572864`.
 ///
 /// Binary suffixes (`Ki Mi Gi Ti Pi Ei`) count in 1024s, decimal ones (`k M G T P E`) in 1000s.
-/// Two texts for the same number are equal. Fractions of a byte are refused, not rounded.
+/// Two texts for the same number are equal. As in Kubernetes, a fraction of a byte is rounded up.
 package struct Quantity: Hashable, Comparable, Sendable {
     package let bytes: Int64
 
@@ -21,23 +21,41 @@ package struct Quantity: Hashable, Comparable, Sendable {
 
     package static let expectation = "a number of bytes such as 8Gi, 1.5Mi, 500M or 1048576"
 
-    /// Reads a quantity exactly.
     package init(parsing text: String) throws(ValueError) {
         guard let decimal = Decimal(prefixOf: text) else {
             throw ValueError(expected: Quantity.expectation)
         }
+        let number = text.dropLast(decimal.rest.count)
         let scaled: Int64?
         if let exponent = Quantity.exponent(decimal.rest) {
-            scaled = decimal.scaled(by: 1, tens: exponent)
+            scaled = decimal.scaled(by: 1, tens: exponent, roundsUp: true)
         } else if let unit = Quantity.units.first(where: { $0.suffix == decimal.rest }) {
-            scaled = decimal.scaled(by: unit.bytes, tens: 0)
+            scaled = decimal.scaled(by: unit.bytes, tens: 0, roundsUp: true)
+        } else if decimal.rest == "m" {
+            // Kubernetes prints 2.2Gi as 2362232012800m, but 512m is a mistake for 512Mi.
+            guard decimal.digits >= 1_000_000 else {
+                let hint = "; the suffix m means thousandths of a byte, so write \(number)Mi"
+                throw ValueError(expected: Quantity.expectation, hint: hint)
+            }
+            scaled = decimal.scaled(by: 1, tens: -3, roundsUp: true)
         } else {
-            throw ValueError(expected: Quantity.expectation)
+            let hint = Quantity.hint(for: number, suffix: decimal.rest)
+            throw ValueError(expected: Quantity.expectation, hint: hint)
         }
-        guard let scaled else {
-            throw ValueError(expected: "a whole number of bytes below 8Ei")
-        }
+        guard let scaled else { throw ValueError(expected: "a number of bytes below 8Ei") }
         self.init(bytes: scaled)
+    }
+
+    /// Advice for suffixes that Kubernetes rejects too, such as `GB`, `GiB` and `g`.
+    private static func hint(for number: Substring, suffix: Substring) -> String {
+        let upper = suffix.uppercased().filter { !$0.isWhitespace }
+        guard let letter = upper.first, "KMGT".contains(letter) else { return "" }
+        let ending = String(upper.dropFirst())
+        if ending == "I" || ending == "IB" { return "; write \(number)\(letter)i" }
+        guard ending.isEmpty || ending == "B" else { return "" }
+        let decimal = letter == "K" ? "k" : String(letter)
+        return "; write \(number)\(letter)i for powers of 1024, "
+            + "or \(number)\(decimal) for powers of 1000"
     }
 
     /// The power of ten of `e9` or `E-3`; nil for anything else, also for the suffix `E`.

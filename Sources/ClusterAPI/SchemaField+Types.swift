@@ -5,8 +5,7 @@ extension SchemaField {
         return Self(path, type, place, summary: summary) {
             .bool($0)
         } decode: { value throws(ValueError) in
-            guard case .bool(let flag) = value else { throw ValueError(expected: type.expectation) }
-            return flag
+            try value.checkedBoolean()
         }
     }
 
@@ -20,8 +19,7 @@ extension SchemaField {
         return Self(path, type, place, summary: summary) {
             $0.map { .bool($0) }
         } decode: { value throws(ValueError) in
-            guard case .bool(let flag) = value else { throw ValueError(expected: type.expectation) }
-            return flag
+            try value.checkedBoolean()
         }
     }
 
@@ -35,9 +33,10 @@ extension SchemaField {
         return Self(path, type, place, summary: summary) {
             .integer(Int64($0))
         } decode: { value throws(ValueError) in
-            guard case .integer(let number) = value, range.contains(number),
-                let result = Value(exactly: number)
-            else { throw ValueError(expected: type.expectation) }
+            let number = try value.checkedInteger(in: range)
+            guard let result = Value(exactly: number) else {
+                throw ValueError(expected: type.expectation)
+            }
             return result
         }
     }
@@ -53,10 +52,7 @@ extension SchemaField {
         return Self(path, type, place, summary: summary) {
             $0.map { .integer($0) }
         } decode: { value throws(ValueError) in
-            guard case .integer(let number) = value, range.contains(number) else {
-                throw ValueError(expected: type.expectation)
-            }
-            return number
+            try value.checkedInteger(in: range)
         }
     }
 
@@ -90,7 +86,7 @@ extension SchemaField {
                 default: nil
                 }
             guard let number, range.contains(number) else {
-                throw ValueError(expected: type.expectation)
+                throw ValueError(expected: type.expectation, hint: value.numberHint)
             }
             return number
         }
@@ -168,6 +164,8 @@ extension SchemaField {
             let quantity: Quantity
             switch value {
             case .integer(let bytes): quantity = Quantity(bytes: bytes)
+            case .string(let text) where text.contains("_") && value.wholeNumber != nil:
+                quantity = try Quantity(parsing: text.filter { $0 != "_" })
             case .number(let text), .string(let text): quantity = try Quantity(parsing: text)
             default: throw ValueError(expected: type.expectation)
             }
@@ -191,7 +189,8 @@ extension SchemaField {
             // A bare 0 needs no unit, and no quotes.
             if orZero, value == .integer(0) { return .zero }
             guard case .string(let text) = value else {
-                throw ValueError(expected: type.expectation)
+                let hint = value.wholeNumber == nil ? "" : Duration.missingUnitHint
+                throw ValueError(expected: type.expectation, hint: hint)
             }
             let duration = try Duration(parsing: text)
             if orZero, duration == .zero { return duration }
@@ -307,8 +306,7 @@ extension SchemaField {
         case .string(let word):
             let hint = Suggestion.hint(for: word, among: words)
             throw ValueError(expected: expectation, hint: hint)
-        case .number(let text) where words.contains(text):
-            throw ValueError(expected: expectation, hint: "; write it in quotes: \"\(text)\"")
+        case .number(let text) where words.contains(text): return text
         default: throw ValueError(expected: expectation)
         }
     }
@@ -318,7 +316,10 @@ extension TextRule {
     /// The text that follows this rule, from a value of any kind.
     func checked(_ value: FieldTree.Value) throws(ValueError) -> String {
         switch value {
-        case .string(let text) where accepts(text): return text
+        case .string(let text) where accepts(text): return normalized(text)
+        case .string(let text): throw ValueError(expected: expectation, hint: hint(for: text))
+        // A number keeps its spelling, so 3.10 does not become 3.1.
+        case .number(let text) where self == .version && accepts(text): return text
         case .integer(let number):
             throw ValueError(expected: expectation, hint: quoting("\(number)"))
         case .number(let text): throw ValueError(expected: expectation, hint: quoting(text))

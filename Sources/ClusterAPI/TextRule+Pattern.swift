@@ -4,6 +4,7 @@ extension TextRule {
     package var pattern: String? {
         let label = "[a-z0-9]([a-z0-9-]*[a-z0-9])?"
         let name = "[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?"
+        let http = "[Hh][Tt][Tt][Pp]"
         switch self {
         case .any: return nil
         case .label, .flagName: return "^\(label)$"
@@ -15,16 +16,19 @@ extension TextRule {
             let byte = "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])"
             let first = "(22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)"
             return "^\(first)(\\.\(byte)){3}$"
-        case .endpoint: return "^http://[a-z0-9.-]{1,253}:[0-9]{1,5}$"
+        case .endpoint:
+            let host = "([A-Za-z0-9._-]{1,253}|\\[[0-9A-Fa-f:.]+\\])"
+            return "^\\s*(\(http)://)?\(host):[0-9]{1,5}/*\\s*$"
         case .webAddress:
-            return "^https?://[A-Za-z0-9._:\\[\\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*$"
-        case .url: return "^https?://[!-~]+$"
+            let path = "(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*"
+            return "^\\s*\(http)[Ss]?://[A-Za-z0-9._:\\[\\]-]+\(path)\\s*$"
+        case .url: return "^\\s*\(http)[Ss]?://[!-~]+\\s*$"
         case .clusterName: return "^\(label)(/\(label))?$"
         case .timeZone: return "^[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}$"
         case .time:
             let (date, hour) = ("[0-9]{4}-[0-9]{2}-[0-9]{2}", "[0-9]{2}:[0-9]{2}")
-            return "^\(date)[Tt]\(hour):[0-9]{2}(\\.[0-9]{1,9})?([Zz]|[+-]\(hour))$"
-        case .version: return "^[0-9]{1,4}(\\.[0-9]{1,4}){1,2}$"
+            return "^\(date)[Tt ]\(hour):[0-9]{2}(\\.[0-9]{1,9})?([Zz]|[+-]\(hour))$"
+        case .version: return "^v?[0-9]{1,4}\\.[0-9]{1,4}(\\.[0-9]{1,4}([+-][A-Za-z0-9.+-]+)?)?$"
         case .path: return "^[^\\x00]+$"
         }
     }
@@ -44,7 +48,7 @@ extension TextRule {
         case .clusterName: 63 + 1 + 63
         case .timeZone: 64
         case .time: 35
-        case .version: 14
+        case .version: 63
         case .path: 4095
         }
     }

@@ -50,7 +50,7 @@ package enum TextRule: Hashable, Sendable {
         case .clusterName: "a cluster name as NAME or NAMESPACE/NAME"
         case .timeZone: "a time zone such as UTC or Europe/Paris"
         case .time: "a time such as 2026-11-22T10:15:00Z or 2026-11-22T11:15:00+01:00"
-        case .version: "a version such as 3.5.1, or 3.5 for any patch release"
+        case .version: "a version such as 3.5.1 or v3.5.1, or 3.5 for any patch release"
         case .path: "a file path"
         }
     }
@@ -63,9 +63,9 @@ package enum TextRule: Hashable, Sendable {
         case .labelValue: text.isEmpty || TextRule.isName(text)
         case .flagName: TextRule.isLabel(text, maxLength: 63)
         case .address: TextRule.isAddress(text)
-        case .endpoint: TextRule.isEndpoint(text)
-        case .webAddress: TextRule.isWebAddress(text)
-        case .url: TextRule.isURL(text)
+        case .endpoint: text.count <= maxLength && TextRule.isEndpoint(normalized(text))
+        case .webAddress: TextRule.isWebAddress(normalized(text))
+        case .url: TextRule.isURL(normalized(text))
         case .clusterName:
             text.split(separator: "/", omittingEmptySubsequences: false).count <= 2
                 && text.split(separator: "/", omittingEmptySubsequences: false)
@@ -108,15 +108,23 @@ package enum TextRule: Hashable, Sendable {
         guard text.hasPrefix(scheme), let colon = text.lastIndex(of: ":") else { return false }
         let host = text[..<colon].dropFirst(scheme.count)
         let port = text[colon...].dropFirst()
-        let isHost = host.utf8.allSatisfy {
-            isLowerAlphanumeric($0) || $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "-")
+        let isName = host.utf8.allSatisfy { isLowerAlphanumeric($0) || "._-".utf8.contains($0) }
+        let isBracketed = host.count > 2 && host.hasPrefix("[") && host.hasSuffix("]")
+        let isHex = host.utf8.dropFirst().dropLast().allSatisfy {
+            "0123456789abcdef:.".utf8.contains($0)
         }
+        let isHost = isName || (isBracketed && isHex)
         return (1...253).contains(host.utf8.count) && isHost && (1...5).contains(port.utf8.count)
             && port.utf8.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
     }
 
     private static func isVersion(_ text: String) -> Bool {
-        let numbers = text.split(separator: ".", omittingEmptySubsequences: false)
+        let release = TextRule.version.normalized(text)
+        let numbers = release.split(separator: ".", omittingEmptySubsequences: false)
+        let suffix = text.utf8.drop(while: { !"-+".utf8.contains($0) })
+        let isTag = suffix.allSatisfy { isAlphanumeric($0) || ".+-".utf8.contains($0) }
+        guard text.count <= TextRule.version.maxLength, isTag else { return false }
+        guard suffix.isEmpty || (suffix.count > 1 && numbers.count == 3) else { return false }
         return (2...3).contains(numbers.count)
             && numbers.allSatisfy { number in
                 (1...4).contains(number.utf8.count)

@@ -197,10 +197,19 @@ import YAML
             .endpoint,
             [
                 "http://127.0.0.1:2379", "https://a:1", "http://a", "http://:1", "http://a:b",
-                "http://a/b:1", "http://A:1", "http://a:123456",
+                "http://a/b:1", "http://A:1", "http://a:123456", "a_b:1", " HTTP://a:1/\n",
+                "http://[::1]:2379", "http://a:1,http://b:1",
             ]
         ),
-        (.version, ["3.5", "3.5.1", "3", "3.5.1.2", "3..1", "v3.5", "3.5.12345"]),
+        (
+            .version,
+            [
+                "3.5", "3.5.1", "3", "3.5.1.2", "3..1", "v3.5", "3.5.12345", "v3.5.16-0", "3.5-a",
+                "3.5.1-",
+            ]
+        ),
+        (.webAddress, ["HTTPS://a_b:9000/c/\n", "a:9000", "https://a/../b", "https://"]),
+        (.url, [" Http://a/b?c=d\n", "http://a b", "s3://a"]),
         (.path, ["/usr/bin/etcd", "bin/etcd", "", "a\u{0}b", "ä ö"]),
     ]
 
@@ -266,7 +275,8 @@ import YAML
 
     @Test(
         arguments: [
-            "8Gi", "1.5Mi", "500M", "1e9", "1048576", "64Mi", "2E", "1k", "1Ki", ".5Gi",
+            "8Gi", "1.5Mi", "500M", "1e9", "1048576", "64Mi", "2E", "1k", "1Ki", ".5Gi", "8.Gi",
+            "2362232012800m",
         ]
     )
     func `usual quantities match`(text: String) throws {
@@ -275,7 +285,7 @@ import YAML
         _ = try Quantity(parsing: text)
     }
 
-    @Test(arguments: ["", "8 Gi", "8gi", "1m", "-1", "8GiB", "1ki", "1.", "1e", "Gi"])
+    @Test(arguments: ["", "8 Gi", "8gi", "1m", "-1", "8GiB", "1ki", "1e", "Gi"])
     func `what is no quantity does not match`(text: String) throws {
         let pattern = try pattern("spec.storage.quota")
         #expect(text.wholeMatch(of: pattern) == nil)
@@ -306,6 +316,7 @@ import YAML
         #expect(matching > 100)
         for text in [
             "", "@daily", "30 4 * * SUN", "*/15 8-17 1,15 jan-mar mon-fri/2", "5/10 0 1 1 0",
+            "0 3 ? * *", "@every 1h30m", "CRON_TZ=Europe/Lisbon 0 3 * * *", "TZ=UTC @Daily\n",
         ] {
             #expect(text.wholeMatch(of: pattern) != nil, "\(text)")
         }

@@ -21,6 +21,8 @@ import Testing
             ("0.5Ki", 512, "512"), ("1.25k", 1250, "1250"), ("+3", 3, "3"), ("-2Ki", -2048, "-2Ki"),
             ("7Ei", 7 << 60, "7Ei"), ("9223372036854775807", Int64.max, "9223372036854775807"),
             ("1.5e3", 1500, "1.5k"), ("15e-1k", nil, ""), ("100000E-5", 1, "1"),
+            ("2.2Gi", 2_362_232_013, "2362232013"), ("2362232012800m", 2_362_232_013, "2362232013"),
+            ("8.Gi", 8_589_934_592, "8Gi"), ("0.1", 1, "1"),
         ] as [(String, Int64?, String)]
     )
     func `a quantity is read exactly and written shortly`(
@@ -40,12 +42,12 @@ import Testing
 
     @Test(
         arguments: [
-            "", " ", "8 Gi", "8gi", "Gi", "1.2.3", "8GiB", "8Ei", "9223372036854775808", "0.1",
-            "1.0000001Ki", "1m", "--1", "e9", "1e", "1e999", "1e20", ".", "1.", "١", "1_000",
+            "", " ", "8 Gi", "8gi", "Gi", "1.2.3", "8GiB", "8Ei", "9223372036854775808",
+            "1m", "--1", "e9", "1e", "1e999", "1e20", ".", "١", "1_000",
             "1234567890123456789012",
         ]
     )
-    func `a text that is no whole number of bytes is refused`(text: String) {
+    func `a text that is not a quantity is rejected`(text: String) {
         #expect(throws: ValueError.self) { try Quantity(parsing: text) }
     }
 
@@ -75,7 +77,8 @@ import Testing
             ("90m", .seconds(5400), "1h30m"), ("7d", .seconds(604_800), "7d"), ("0", .zero, "0s"),
             ("0s", .zero, "0s"), ("1.5s", .milliseconds(1500), "1s500ms"),
             ("1m1ms", .milliseconds(60_001), "1m1ms"), ("2us5ns", .nanoseconds(2005), "2us5ns"),
-            ("0.5d", .seconds(43_200), "12h"),
+            ("0.5d", .seconds(43_200), "12h"), ("30s1m", .seconds(90), "1m30s"),
+            ("+1.s1s", .seconds(2), "2s"), ("5\u{B5}s", .microseconds(5), "5us"),
         ] as [(String, Duration, String)]
     )
     func `a duration is read exactly and written in units`(
@@ -91,7 +94,7 @@ import Testing
 
     @Test(
         arguments: [
-            "", "5", "s", "-1s", "+1s", "1 s", "1s ", "1m1h", "1s1s", "1y", "1.5ns", "1..5s",
+            "", "5", "s", "-1s", "+", "1 s", "1s ", "1y", "1.5ns", "1..5s",
             "300000d", "1h30", "ms", "99999999999999999999s", "1M",
         ]
     )

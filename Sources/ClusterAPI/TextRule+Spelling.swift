@@ -1,0 +1,41 @@
+/// Other spellings of versions and URLs.
+extension TextRule {
+    /// The spelling that is stored, so that a different spelling is not a change of the spec.
+    func normalized(_ text: String) -> String {
+        switch self {
+        case .version:
+            // As in `EtcdVersion`, the suffix of a build or an image tag is not compared.
+            let release = text.dropFirst(text.hasPrefix("v") ? 1 : 0)
+            return String(release.prefix(while: { $0 != "-" && $0 != "+" }))
+        case .endpoint:
+            var url = TextRule.trimmed(text).lowercased()
+            while url.hasSuffix("/") { url.removeLast() }
+            // etcdctl takes HOST:PORT, and only plain HTTP is supported.
+            return url.contains("://") ? url : "http://\(url)"
+        case .webAddress, .url:
+            let url = TextRule.trimmed(text)
+            let scheme = url.prefix(while: { $0 != ":" })
+            return scheme.lowercased() + String(url.dropFirst(scheme.count))
+        default: return text
+        }
+    }
+
+    /// What to change in a text that is not accepted; empty if there is no advice.
+    func hint(for text: String) -> String {
+        switch self {
+        case .endpoint where text.contains(","): return "; specify only one member"
+        case .endpoint where normalized(text).hasPrefix("https:"): return "; TLS is not supported"
+        case .webAddress, .url:
+            let needsScheme = accepts("https://\(text)") && !text.contains("://")
+            return needsScheme && !text.hasPrefix("/") ? "; start it with https:// or http://" : ""
+        case .time where accepts("\(text)Z"): return "; add Z for UTC, or an offset such as +01:00"
+        default: return ""
+        }
+    }
+
+    private static func trimmed(_ text: String) -> Substring {
+        var rest = text.drop(while: { $0.isWhitespace })
+        while rest.last?.isWhitespace == true { rest.removeLast() }
+        return rest
+    }
+}
