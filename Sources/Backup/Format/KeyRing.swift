@@ -30,7 +30,7 @@ package struct KeyRing: Sendable {
     package init(readingFrom path: String, on disk: any Disk) throws(StoreError) {
         let text: String
         do throws(DiskError) {
-            text = String(decoding: try disk.read(path, maxSize: 64 << 10), as: UTF8.self)
+            text = decodedText(try disk.read(path, maxSize: 64 << 10))
         } catch {
             throw StoreError(
                 .misconfigured,
@@ -39,7 +39,8 @@ package struct KeyRing: Sendable {
             )
         }
         var keys: [Key] = []
-        for (number, line) in text.split(whereSeparator: \.isNewline).enumerated() {
+        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        for (number, line) in lines.enumerated() {
             let line = line.filter { !$0.isWhitespace }
             if line.isEmpty || line.hasPrefix("#") { continue }
             guard let secret = Data(base64Encoded: line), secret.count == 32 else {

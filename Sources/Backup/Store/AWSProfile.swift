@@ -16,8 +16,7 @@ struct AWSProfile {
     /// before the first section belong to `default`.
     mutating func merge(_ text: String) {
         var section = "default"
-        let content = text.drop { $0 == "\u{FEFF}" }
-        for rawLine in content.split(whereSeparator: \.isNewline) {
+        for rawLine in text.split(whereSeparator: \.isNewline) {
             let line = trimmed(rawLine)
             if line.hasPrefix("#") || line.hasPrefix(";") { continue }
             if line.hasPrefix("[") {

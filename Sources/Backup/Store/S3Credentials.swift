@@ -52,8 +52,9 @@ package final class S3Credentials {
         now: @escaping () -> Timestamp
     ) {
         let nonEmpty: (String) -> String? = { name in
-            guard let value = variable(name), !value.isEmpty else { return nil }
-            return value
+            // Values from a Secret or an environment file often end with a line break.
+            let value = trimmed(variable(name) ?? "")
+            return value.isEmpty ? nil : value
         }
         self.file = file
         profileName = profile == "" ? nil : profile
@@ -187,7 +188,7 @@ package final class S3Credentials {
     /// The text of a file, without surrounding whitespace.
     private func read(_ path: String, remedy: String) throws(StoreError) -> String {
         do throws(DiskError) {
-            return trimmed(String(decoding: try disk.read(path, maxSize: 1 << 20), as: UTF8.self))
+            return trimmed(decodedText(try disk.read(path, maxSize: 1 << 20)))
         } catch {
             throw StoreError(.misconfigured, error.description, remedy: remedy)
         }

@@ -1,5 +1,6 @@
+import Backup
 import ClusterAPI
-import EtcdClient
+package import EtcdClient
 import Storage
 
 extension ClusterDirectory {
@@ -11,8 +12,7 @@ extension ClusterDirectory {
         let bytes = try onDisk { () throws(DiskError) in
             try FileDisk().read(path, maxSize: 64 << 10)
         }
-        let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
-        guard lines.count == 1, let user = EtcdUser(parsing: lines[0]) else {
+        guard let user = etcdUser(inFile: bytes) else {
             throw OperatorError(
                 .refused,
                 "the credentials file must contain one line with a user name and password",
@@ -27,4 +27,17 @@ extension ClusterDirectory {
     package func etcdctlUser() throws(OperatorError) -> String? {
         try user().map { "\($0.name):\($0.password)" }
     }
+}
+
+/// The user in a credentials file, without stray white space; nil unless the file has exactly one
+/// line of the form `NAME:PASSWORD`.
+package func etcdUser(inFile bytes: [UInt8]) -> EtcdUser? {
+    let lines = decodedText(bytes).split(whereSeparator: \.isNewline).filter {
+        !trimmed($0).isEmpty
+    }
+    guard lines.count == 1, let exact = EtcdUser(parsing: lines[0]) else { return nil }
+    let line = "\(trimmed(exact.name)):\(trimmed(exact.password))"
+    guard var user = EtcdUser(parsing: line), user != exact else { return exact }
+    user.untrimmedLine = String(lines[0])
+    return user
 }

@@ -1,0 +1,34 @@
+import Backup
+import ClusterAPI
+import Storage
+import Testing
+
+@Suite struct SecretTextTests {
+    @Test func `a key file may be saved on Windows`() throws {
+        let disk = MemoryDisk()
+        let expected = try disk.ring(0).sealingKey
+        let text = "\u{FEFF}\(String(repeating: "A", count: 43))= \r\n"
+        var littleEndian: [UInt8] = []
+        for unit in text.utf16 { littleEndian += [UInt8(unit & 0xFF), UInt8(unit >> 8)] }
+        for bytes in [Array(text.utf8), littleEndian] {
+            _ = try disk.file("/keys", bytes)
+            let ring = try KeyRing(readingFrom: "/keys", on: disk)
+            #expect(ring.sealingKey == expected)
+        }
+    }
+
+    @Test func `keys in the environment may end with a line break`() throws {
+        let variables = [
+            "AWS_ACCESS_KEY_ID": " AK\n", "AWS_SECRET_ACCESS_KEY": "SK\r\n",
+            "AWS_SESSION_TOKEN": "\n", "AWS_EC2_METADATA_DISABLED": "true",
+        ]
+        let credentials = S3Credentials(
+            file: nil,
+            on: MemoryDisk(),
+            variable: { variables[$0] },
+            now: { noon }
+        )
+        let found = try credentials.current(region: "eu-central-1")
+        #expect(found == S3Credentials.Known(accessKey: "AK", secretKey: "SK"))
+    }
+}
