@@ -308,7 +308,8 @@ extension EtcdCluster {
             "spec.maintenance.defragment.schedule",
             \.spec.maintenance.defragment.schedule,
             "When to check the members against the thresholds, as a cron expression in UTC "
-                + "(minute, hour, day of month, month, day of week). If empty, scheduled "
+                + "(minute, hour, day of month, month, day of week), or in the zone of a "
+                + "CRON_TZ=ZONE prefix. @every counts its intervals from 1970. If empty, scheduled "
                 + "defragmentation is disabled."
         ),
         .quantity(

@@ -85,6 +85,11 @@ extension EtcdClient {
                 error.code == .unimplemented
                 || error.message.contains("authentication is not enabled")
             if letsEverybodyIn { return nil }
+            if error.message.contains("authentication failed"), let line = user.untrimmedLine,
+                let untrimmed = EtcdUser(parsing: line)
+            {
+                return try await self.token(of: untrimmed, by: due)
+            }
             throw error
         }
     }

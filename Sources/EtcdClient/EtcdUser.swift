@@ -2,6 +2,8 @@
 package struct EtcdUser: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
     package let name: String
     package let password: String
+    /// `NAME:PASSWORD` before white space was removed, tried second: a password may contain it.
+    package var untrimmedLine: String?
 
     /// `NAME:PASSWORD`, as `etcdctl --user` takes it. Nil where one of the two is missing.
     package init?(parsing text: some StringProtocol) {

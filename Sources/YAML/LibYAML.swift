@@ -117,6 +117,13 @@ struct ParseEvent {
         switch problem {
         case "found character that cannot start any token" where isTab(at: mark):
             "found a tab; YAML is indented with spaces"
+        case "found character that cannot start any token":
+            "a value that starts with @, % or ` needs quotes, as in \"@daily\""
+        case "did not find expected alphabetic or numeric character":
+            "invalid alias or anchor; a value that starts with * or & needs quotes, "
+                + "as in \"*/5 * * * *\""
+        case "mapping keys are not allowed in this context":
+            "unexpected '?'; a value that starts with ? needs quotes"
         case "mapping values are not allowed in this context":
             "unexpected ':'; check the indentation, or quote a string that contains ': '"
         default: nil

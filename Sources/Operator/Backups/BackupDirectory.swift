@@ -335,16 +335,15 @@ extension ClusterDirectory {
         seen.last?.generation = ofLife.compactMap(\.generation).max() ?? 0
         seen.requested = memory.requested ?? [:]
         seen.isUnguarded = memory.fence?.isEnforced == false
-        let zone = clock(in: spec.timeZone)
-        // Backups at another hour are better than none.
-        let offset = zone ?? { _ in 0 }
         if let schedule = spec.schedule, let last = seen.last {
+            let offset = schedule.offsets(defaultZone: spec.timeZone)
             seen.next = schedule.next(after: last.time, offset: offset)
             seen.afterNext = seen.next.flatMap { schedule.next(after: $0, offset: offset) }
         }
         seen.drill = backups.drill
-        seen.nextDrill = seen.drill.flatMap {
-            spec.drillSchedule?.next(after: $0.time, offset: offset)
+        if let schedule = spec.drillSchedule, let drill = seen.drill {
+            let offset = schedule.offsets(defaultZone: spec.timeZone)
+            seen.nextDrill = schedule.next(after: drill.time, offset: offset)
         }
         seen.drilling = backups.drillPlace.underWay()
         seen.tried = memory.tried
@@ -357,7 +356,10 @@ extension ClusterDirectory {
             return "\(name): \(problem)\(remedy)"
         }
         seen.warnings = memory.warnings
-        seen.unknownZone = zone == nil ? spec.timeZone : nil
+        let zones: [String] = [spec.schedule, spec.drillSchedule].map {
+            $0?.timeZone ?? spec.timeZone
+        }
+        seen.unknownZone = zones.first { clock(in: $0) == nil }
         seen.hasUnsaved = backups.hasUnsaved
         seen.underWay = backups.underWay()
         let log = LogDirectory(of: backups)

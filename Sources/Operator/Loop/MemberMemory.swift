@@ -267,8 +267,8 @@ package struct ClusterMemory {
         // ahead must not keep the schedule silent until then.
         if since.seconds - seen.now.wall.seconds > 86_400 { since = seen.now.wall }
         scheduledUntil = max(since, seen.now.wall)
-        if let schedule = defragment.schedule, let due = schedule.next(after: since),
-            due <= seen.now.wall
+        if let schedule = defragment.schedule,
+            schedule.isDue(after: since, until: seen.now.wall, offset: schedule.offsets())
         {
             defragmentDue = Set(worth)
         } else {
