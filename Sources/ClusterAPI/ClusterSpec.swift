@@ -29,8 +29,8 @@ package struct ClusterSpec: Hashable, Sendable {
     package enum Engine: Hashable, Sendable {
         /// The `etcd-member` of this package, announcing itself as this minor version of etcd.
         case embedded(compatibility: String)
-        /// An upstream etcd at this absolute path. It must be of `version`, `3.5.1` or any of
-        /// `3.5`, if that is not nil.
+        /// An upstream etcd at this absolute path, or of this name in PATH. It must be of
+        /// `version`, `3.5.1` or any of `3.5`, if that is not nil.
         case etcd(version: String?, binary: String)
     }
 
@@ -88,7 +88,7 @@ package struct ClusterSpec: Hashable, Sendable {
 
     /// Where members listen.
     package struct Network: Hashable, Sendable {
-        /// An IP address of this machine.
+        /// An IP address or host name of this machine, as `NetworkAddress` spells it.
         package var address: String
         /// The first port of the cluster's block; 0 lets the operator pick one once and keep it.
         package var basePort: Int

@@ -140,7 +140,8 @@ extension EtcdCluster {
             optional: \.spec.etcdBinary,
             .path,
             "Path to the etcd binary, such as /usr/bin/etcd. A relative path is resolved against "
-                + "the directory of the spec file."
+                + "the directory of the spec file. A name such as etcd that is not a file in that "
+                + "directory is searched in the operator's PATH."
         ),
         .text(
             "spec.adopt.endpoint",
@@ -223,11 +224,11 @@ extension EtcdCluster {
             decode: { $0.map { ClusterSpec.Argument(name: $0.key, value: $0.value) } },
             refusal: ManagedFlags.rule
         ),
-        .text(
+        .address(
             "spec.network.address",
             \.spec.network.address,
-            .address,
-            "IP address of this machine that members listen on for client and peer traffic."
+            "Address that members listen on and advertise for client and peer traffic. A host name "
+                + "is resolved whenever a member starts."
         ),
         .integer(
             "spec.network.basePort",

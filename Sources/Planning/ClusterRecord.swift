@@ -75,7 +75,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     /// Where a member listens: one of the pairs of ports in a block. Who leaves gives it back, and
     /// they take turns.
     package struct Slot: Hashable, Sendable, Codable {
-        /// The IP address.
+        /// The IP address or host name.
         package let address: String
         /// The first port of the block.
         package let block: Int

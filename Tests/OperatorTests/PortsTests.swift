@@ -60,7 +60,7 @@ import Testing
 
     @Test func `an address of nobody is told as such`() throws {
         let ports = Ports(records: [])
-        for address in ["203.0.113.77", "nonsense"] {
+        for address in ["203.0.113.77", "2001:db8::77", "not a host"] {
             let error = #expect(throws: OperatorError.self) {
                 try ports.allocate(1, in: .init(address: address), uid: "a")
             }
@@ -128,6 +128,16 @@ import Testing
         func check(_ port: Int) -> PortCheck {
             ports.withLock { $0.contains(port) ? .busy : .free }
         }
+    }
+
+    @Test func `members advertise a host name and listen on its IP address`() throws {
+        let slots = try Ports(records: []).allocate(1, in: .init(address: "localhost"), uid: "a")
+        let url = slots[0].peerURL
+        #expect(url == "http://localhost:\(slots[0].peerPort)")
+        let arguments = ["--listen-peer-urls=\(url)", "--initial-advertise-peer-urls=\(url)"]
+        let resolved = try ListenAddress.resolve(in: arguments, host: "localhost")
+        let listen = "--listen-peer-urls=http://127.0.0.1:\(slots[0].peerPort)"
+        #expect(resolved == [listen, arguments[1]])
     }
 
     @Test func `the holder of a port is found`() throws {

@@ -8,7 +8,13 @@ package enum PortCheck: Hashable {
     case impossible(String)
 
     /// Tries it as a server would, with an address that may linger from a finished connection.
-    package static func of(_ address: String, port: Int) -> PortCheck {
+    package static func of(_ host: String, port: Int) -> PortCheck {
+        let address: String
+        do throws(OperatorError) {
+            address = try ListenAddress.of(host)
+        } catch {
+            return .impossible(error.what)
+        }
         var hints = unsafe addrinfo()
         unsafe hints.ai_flags = AI_NUMERICHOST | AI_PASSIVE
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)

@@ -47,8 +47,10 @@ package final class Ports: Sendable {
         in network: ClusterSpec.Network,
         uid: String
     ) throws(OperatorError) -> [ClusterRecord.Slot] {
+        // Fail before taking the lock, so that a DNS timeout does not hold up other clusters.
+        _ = try ListenAddress.of(network.address)
         // Choosing and reserving are one step: clusters come up side by side.
-        try taken.withLock { taken throws(OperatorError) in
+        return try taken.withLock { taken throws(OperatorError) in
             let others = taken.filter { $0.key != uid }.values.reduce(into: Set()) { union, ports in
                 union.formUnion(ports)
             }

@@ -1,0 +1,141 @@
+/// A host that members can listen on and advertise: an IPv4 or IPv6 address, or a host name.
+package struct NetworkAddress: Hashable, Sendable {
+    /// In lower case and without brackets, and IPv6 as RFC 5952 writes it, so that another spelling
+    /// of the same address replaces no member.
+    package let text: String
+    package let isName: Bool
+
+    static let expectation = "an IP address or host name of this machine, such as 127.0.0.1 or ::1"
+
+    /// For the CRD. Of an IPv6 address it checks only the characters.
+    static let pattern: String = {
+        let byte = "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])"
+        let ipv4 = "(22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)(\\.\(byte)){3}"
+        let ipv6 = "\\[?[0-9A-Fa-f]{0,4}(:[0-9A-Fa-f]{0,4}){2,8}\\]?"
+        let end = "([A-Za-z0-9-]*[A-Za-z0-9])?"
+        let name = "([A-Za-z0-9]\(end)\\.)*([0-9][0-9-]*)?[A-Za-z]\(end)\\.?"
+        return "^(\(ipv4)|\(ipv6)|\(name))$"
+    }()
+
+    package init(parsing given: String) throws(ValueError) {
+        func invalid(_ hint: String) -> ValueError {
+            ValueError(expected: Self.expectation, hint: hint.isEmpty ? "" : "; \(hint)")
+        }
+        let groups = Self.ipv6Groups(given)
+        if given == "0.0.0.0" || given == "*" || groups?.allSatisfy({ $0 == 0 }) == true {
+            throw invalid(
+                "members advertise this address, so it cannot be a wildcard: use the address that "
+                    + "clients connect to"
+            )
+        }
+        if let groups {
+            guard groups[0] < 0xFE80 else {
+                throw invalid("link-local and multicast addresses are not supported")
+            }
+            text = Self.shortest(groups)
+            isName = false
+        } else if Self.isIPv4(given) || Self.isHostName(given) {
+            text = given.lowercased()
+            isName = !Self.isIPv4(given)
+        } else if given.contains("]:") || given.contains("/")
+            || given.count(where: Self.isColon) == 1
+        {
+            throw invalid("omit any scheme, prefix length or port; set ports with basePort")
+        } else {
+            throw invalid("")
+        }
+    }
+
+    package var isLoopback: Bool {
+        isName ? text == "localhost" : text == "::1" || text.hasPrefix("127.")
+    }
+
+    /// Whether the host of a URL is an IPv6 address, which needs brackets there.
+    static func isBracketedIPv6(_ host: Substring) -> Bool {
+        host.hasPrefix("[") && ipv6Groups(String(host)) != nil
+    }
+
+    private static func isColon(_ character: Character) -> Bool { character == ":" }
+
+    private static func isIPv4(_ text: String) -> Bool {
+        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        let numbers = parts.compactMap { UInt8($0) }
+        // Leading zeros are refused, because some programs read them as octal.
+        let isPlain = numbers.map { String($0) }.joined(separator: ".") == text
+        return isPlain && numbers.count == 4 && numbers[0] != 0 && numbers[0] < 224
+    }
+
+    /// The last label needs a letter, so that a mistyped IPv4 address is not taken for a name.
+    private static func isHostName(_ text: String) -> Bool {
+        guard text.utf8.count <= 253, text.allSatisfy(\.isASCII) else { return false }
+        let name = text.hasSuffix(".") ? text.dropLast() : text[...]
+        let labels = name.split(separator: ".", omittingEmptySubsequences: false)
+        for label in labels {
+            guard !label.isEmpty, label.first != "-", label.last != "-" else { return false }
+            guard label.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" }) else {
+                return false
+            }
+        }
+        return labels.last?.contains(where: \.isLetter) ?? false
+    }
+
+    /// The eight groups of an IPv6 address, with or without brackets.
+    private static func ipv6Groups(_ text: String) -> [UInt16]? {
+        func read(_ part: Substring) -> [UInt16]? {
+            if part.isEmpty { return [] }
+            var groups: [UInt16] = []
+            for word in part.split(separator: ":", omittingEmptySubsequences: false) {
+                guard word.count <= 4, word.allSatisfy(\.isHexDigit),
+                    let group = UInt16(word, radix: 16)
+                else { return nil }
+                groups.append(group)
+            }
+            return groups
+        }
+        var bare = text[...]
+        if bare.hasPrefix("["), bare.hasSuffix("]") { bare = bare.dropFirst().dropLast() }
+        guard let gap = bare.firstRange(of: "::") else {
+            guard let groups = read(bare), groups.count == 8 else { return nil }
+            return groups
+        }
+        guard let head = read(bare[..<gap.lowerBound]), let tail = read(bare[gap.upperBound...])
+        else { return nil }
+        let missing = 8 - head.count - tail.count
+        guard missing > 0 else { return nil }
+        let zeros = [UInt16](repeating: 0, count: missing)
+        return head + zeros + tail
+    }
+
+    /// Writes `::` for the first of the longest runs of two or more zero groups.
+    private static func shortest(_ groups: [UInt16]) -> String {
+        var gap = 0..<0
+        for start in groups.indices {
+            let length = groups[start...].prefix(while: { $0 == 0 }).count
+            if length > max(1, gap.count) { gap = start..<(start + length) }
+        }
+        let words = groups.map { String($0, radix: 16) }
+        if gap.isEmpty { return words.joined(separator: ":") }
+        let head = words[..<gap.lowerBound].joined(separator: ":")
+        let tail = words[gap.upperBound...].joined(separator: ":")
+        return "\(head)::\(tail)"
+    }
+}
+
+extension SchemaField {
+    static func address(_ path: String, _ place: any Place<String>, _ summary: String) -> Self {
+        Self(path, .text(.address), place, summary: summary) {
+            .string($0)
+        } decode: { value throws(ValueError) in
+            // YAML reads an unquoted [fd00::1] as a list.
+            if case .list(let items) = value, items.count == 1,
+                case .string(let text) = items[0].value, text.contains(":")
+            {
+                return try NetworkAddress(parsing: text).text
+            }
+            guard case .string(let text) = value else {
+                throw ValueError(expected: NetworkAddress.expectation)
+            }
+            return try NetworkAddress(parsing: text).text
+        }
+    }
+}
