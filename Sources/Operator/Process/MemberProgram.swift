@@ -27,7 +27,7 @@ extension ProgramStore {
     func path(of engine: ClusterSpec.Engine) -> String {
         switch engine {
         case .embedded: embeddedPath
-        case .etcd(_, let binary): binary
+        case .etcd(_, let binary): findProgram(binary) ?? binary
         }
     }
 
@@ -124,6 +124,14 @@ package final class MemberProgram: ProgramStore {
     }
 
     private func checkAccess(_ source: String) throws(OperatorError) {
+        guard source.contains("/") else {
+            throw OperatorError(
+                .binaryMissing,
+                "cannot find the member binary in PATH (\(environment("PATH") ?? "not set"))",
+                at: source,
+                remedy: "install it, or set spec.engine.etcd.binary to its full path"
+            )
+        }
         guard unsafe access(source, X_OK) == 0 else {
             throw OperatorError(
                 .binaryMissing,
