@@ -2,7 +2,7 @@ extension EtcdCluster {
     /// What must hold between fields, and what is worth a warning.
     static let rules: [SpecRule<EtcdCluster>] = [
         engineRules, authRules, timingRules, backupRules, restoreRules, targetRules, advice,
-        ignoredFieldRules,
+        pathRules, ignoredFieldRules,
     ].flatMap(\.self)
 
     private static let engineRules: [SpecRule<EtcdCluster>] = [
@@ -142,7 +142,7 @@ extension EtcdCluster {
         },
         .warning("spec.network.address") { subject in
             let address = subject.cluster.spec.network.address
-            guard !address.hasPrefix("127.") else { return nil }
+            if (try? NetworkAddress(parsing: address))?.isLoopback == true { return nil }
             return "without TLS and authentication, any client that can reach \(address) can read "
                 + "and modify all data"
         },

@@ -12,6 +12,10 @@ struct Validate: AsyncParsableCommand {
             cluster that already exists in the state directory, also reports edits that would be \
             refused. Use `plan -f` to preview an allowed edit.
 
+            Also warns about what would fail on this machine: a missing binary, file or directory, \
+            an unknown time zone, an address of another machine, and ports that overlap another \
+            cluster's. These are not errors, because the spec may be meant for another machine.
+
             Exits with 0 if all files are valid, 1 if any is invalid, and 3 if a file does not \
             exist.
 
@@ -47,6 +51,7 @@ struct Validate: AsyncParsableCommand {
             }
         }
         verdict.checkBackupRequests()
+        verdict.checkPorts(recorded: preview == nil ? [:] : recordedBlocks())
         Terminal.standardOutput.write(verdict.summary + "\n")
         if let code = verdict.code {
             throw CommandFailure(code, "validation failed; fix the errors above")
@@ -66,6 +71,21 @@ struct Validate: AsyncParsableCommand {
         }
     }
 
+    /// The first port of each cluster in the state directory.
+    private func recordedBlocks() -> [ClusterName: Int] {
+        var blocks: [ClusterName: Int] = [:]
+        do throws(OperatorError) {
+            let directory = try state.open()
+            for name in try directory.clusters() {
+                blocks[name] = try directory.cluster(name).record()?.block
+            }
+        } catch {
+            let text = "warning: cannot check the ports of existing clusters: \(error)\n"
+            Terminal.standardError.write(text)
+        }
+        return blocks
+    }
+
     /// What the clusters here say of a file. That they cannot be asked is no mistake in it.
     private func refusals(of file: SpecFile, _ preview: Preview?) async throws -> [String] {
         do throws(OperatorError) {
@@ -82,7 +102,7 @@ struct Validate: AsyncParsableCommand {
 private struct Verdict {
     private var files: Set<String> = []
     private var declaredIn: [ClusterName: String] = [:]
-    private var clusters: [EtcdCluster] = []
+    private var declarations: [(path: String, declaration: Declaration)] = []
     private var requests: [(path: String, backup: EtcdBackup)] = []
     private var errors = 0
     private var warnings = 0
@@ -102,7 +122,10 @@ private struct Verdict {
         (file.errors + refusals).forEach { fail($0) }
         file.warnings.forEach { report($0) }
         warnings += file.warnings.count
-        clusters += file.clusters
+        for declaration in file.declarations {
+            declarations.append((path: file.path, declaration: declaration))
+            warn(declaration.machineWarnings(), in: file.path)
+        }
         for backup in file.backups { requests.append((path: file.path, backup: backup)) }
         for cluster in file.clusters {
             if let other = declaredIn[cluster.name] {
@@ -121,12 +144,25 @@ private struct Verdict {
     /// Call after the last file, because a request and its cluster may be in different files.
     mutating func checkBackupRequests() {
         for (path, backup) in requests {
-            for cluster in clusters {
-                guard let problem = backup.warning(given: cluster) else { continue }
-                report(problem.described(in: path))
-                warnings += 1
-            }
+            let problems = declarations.compactMap { backup.warning(given: $0.declaration.cluster) }
+            warn(problems, in: path)
         }
+    }
+
+    /// Call after the last file. Each overlap is reported once, at the later declaration.
+    mutating func checkPorts(recorded: [ClusterName: Int]) {
+        let fixed = declarations.filter { $0.declaration.cluster.spec.network.basePort != 0 }
+        var blocks = recorded
+        for (_, declaration) in fixed { blocks[declaration.name] = nil }
+        for (path, declaration) in fixed {
+            warn(declaration.portWarnings(given: blocks), in: path)
+            blocks[declaration.name] = declaration.cluster.spec.network.basePort
+        }
+    }
+
+    private mutating func warn(_ problems: [SpecProblem], in path: String) {
+        for problem in problems { report(problem.described(in: path)) }
+        warnings += problems.count
     }
 
     mutating func add(_ failure: CommandFailure) {

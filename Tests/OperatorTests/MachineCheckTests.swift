@@ -1,0 +1,95 @@
+import ClusterAPI
+import Foundation
+import Operator
+import Planning
+import TestKit
+import Testing
+
+@Suite struct MachineCheckTests {
+    private func file(_ spec: String, in folder: String = "/nonexistent") -> SpecFile {
+        let text = """
+            apiVersion: etcd-operator.dev/v1alpha1
+            kind: EtcdCluster
+            metadata: {name: a}
+            spec: {\(spec)}
+            """
+        return SpecFile(path: "\(folder)/a.yaml", bytes: Array(text.utf8))
+    }
+
+    @Test(arguments: [
+        ("backup: {timeZone: Europe/Lisbn}", "spec.backup.timeZone"),
+        ("engine: {type: etcd, etcd: {binary: /nonexistent/etcd}}", "does not exist"),
+        ("engine: {type: etcd, etcd: {binary: /etc/passwd}}", "is not executable"),
+        ("engine: {type: etcd, etcd: {binary: no-such-etcd}}", "is not in PATH"),
+        ("backup: {store: {file: {path: /nonexistent/b/}}}", "directory /nonexistent does not"),
+        ("backup: {encryption: {keyFile: /etc/passwd}}", "chmod 600"),
+        ("storage: {paths: [/etc/passwd]}", "is not a directory"),
+        ("restore: {id: r, from: {file: gone.db}}", "/nonexistent/gone.db does not exist"),
+        ("network: {address: 203.0.113.77}", "cannot listen"),
+    ])
+    func `what would fail on this machine is a warning`(spec: String, says: String) throws {
+        let warnings = try #require(file(spec).declarations.first).machineWarnings()
+        #expect(warnings.map(\.severity) == [.warning])
+        #expect(warnings.first?.mark?.line == 4)
+        #expect(warnings.first?.description.contains(says) == true, "\(warnings)")
+    }
+
+    @Test func `a spec that fits this machine has no warnings`() throws {
+        let fitting = file(
+            "engine: {type: etcd, etcd: {binary: sh}}, network: {address: localhost}, "
+                + "backup: {store: {file: {path: /var/new-store}}}"
+        )
+        #expect(fitting.warnings.isEmpty)
+        #expect(try #require(fitting.declarations.first).machineWarnings().isEmpty)
+    }
+
+    @Test(arguments: ["~/backups", "$HOME/backups", "s3://copies/etcd"])
+    func `a path that is not expanded is a warning`(path: String) {
+        let warnings = file("backup: {store: {file: {path: \"\(path)\"}}}").warnings
+        #expect(warnings.count == 1)
+        #expect(warnings.first?.contains("use an absolute path") == true)
+    }
+
+    @Test func `the path checks cover every path field of the schema`() {
+        var fields: Set<String> = []
+        for field in EtcdCluster.schema.fields {
+            if case .paths = field.type { fields.insert(field.path.description) }
+            if field.type == .text(.path) { fields.insert(field.path.description) }
+        }
+        #expect(Set(ClusterSpec().pathsByField.keys) == fields)
+    }
+
+    @Test(arguments: [(23_980, 0), (23_981, 1), (24_000, 1), (24_019, 1), (24_020, 0)])
+    func `an overlap with the ports of another cluster is a warning`(other: Int, count: Int) throws
+    {
+        let declaration = try #require(file("network: {basePort: 24000}").declarations.first)
+        let blocks = [ClusterName(name: "a"): 24_000, ClusterName(name: "b"): other]
+        #expect(declaration.portWarnings(given: blocks).count == count)
+    }
+
+    @Test func `a spec takes IPv6 in brackets, and is told when it needs quotes`() throws {
+        let text = "network: {address: [FD00::1]}, adopt: {endpoint: \"http://[::1]:2379\"}"
+        let spec = try #require(file(text).clusters.first).spec
+        #expect(spec.network.address == "fd00::1")
+        #expect(spec.adopt == "http://[::1]:2379")
+        #expect(file("network: {address: [::1]}").errors.first?.contains("in quotes") == true)
+    }
+
+    @Test func `a binary is searched in PATH unless it is or was beside the spec`() throws {
+        let folder = try TemporaryDirectory("etcd-operator-binary")
+        defer { folder.remove() }
+        let text = "engine: {type: etcd, etcd: {binary: sh}}"
+        let searched = file(text, in: folder.path)
+        #expect(searched.clusters.first?.spec.engine == .etcd(version: nil, binary: "sh"))
+
+        let beside = "\(folder.path)/sh"
+        try Data().write(to: URL(fileURLWithPath: beside))
+        #expect(findProgram("sh", in: "\(folder.path):/bin") == "/bin/sh")
+        let cluster = try #require(file(text, in: folder.path).clusters.first)
+        #expect(cluster.spec.engine == .etcd(version: nil, binary: beside))
+
+        try FileManager.default.removeItem(atPath: beside)
+        let record = ClusterRecord(cluster: cluster, uid: "u", token: "t", slots: [], source: "")
+        #expect(searched.cluster(for: record)?.spec.engine == cluster.spec.engine)
+    }
+}
