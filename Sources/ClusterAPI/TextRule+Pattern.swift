@@ -12,12 +12,9 @@ extension TextRule {
             let short = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
             return "^(\(short)(\\.\(short))*/)?\(name)$"
         case .labelValue: return "^(\(name))?$"
-        case .address:
-            let byte = "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])"
-            let first = "(22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)"
-            return "^\(first)(\\.\(byte)){3}$"
+        case .address: return NetworkAddress.pattern
         case .endpoint:
-            let host = "([A-Za-z0-9._-]{1,253}|\\[[0-9A-Fa-f:.]+\\])"
+            let host = "([A-Za-z0-9._-]{1,253}|\\[[0-9A-Fa-f:]{2,39}\\])"
             return "^\\s*(\(http)://)?\(host):[0-9]{1,5}/*\\s*$"
         case .webAddress:
             let path = "(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*"
@@ -41,7 +38,7 @@ extension TextRule {
         case .label(let maxLength): maxLength
         case .qualifiedName: 253 + 1 + 63
         case .labelValue, .flagName: 63
-        case .address: 15
+        case .address: 253
         case .endpoint: 7 + 253 + 1 + 5
         case .webAddress: 8 + 260
         case .url: 2000

@@ -8,7 +8,7 @@ package enum TextRule: Hashable, Sendable {
     case labelValue
     /// The name of a command-line flag, without dashes in front.
     case flagName
-    /// An IPv4 address that can be connected to.
+    /// An IP address or host name that can be connected to.
     case address
     /// The URL at which a member talks to clients, without TLS.
     case endpoint
@@ -41,9 +41,7 @@ package enum TextRule: Hashable, Sendable {
             "at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or "
                 + "digit"
         case .flagName: "a flag name without leading dashes, such as max-txn-ops"
-        case .address:
-            "an IPv4 address of this machine such as 127.0.0.1 (not 0.0.0.0, because members "
-                + "advertise this address)"
+        case .address: NetworkAddress.expectation
         case .endpoint: "a member's client URL such as http://127.0.0.1:2379"
         case .webAddress: "the URL of a server such as https://minio.example.com:9000"
         case .url: "a URL such as https://example.com/before.db"
@@ -62,7 +60,7 @@ package enum TextRule: Hashable, Sendable {
         case .qualifiedName: TextRule.isQualifiedName(text)
         case .labelValue: text.isEmpty || TextRule.isName(text)
         case .flagName: TextRule.isLabel(text, maxLength: 63)
-        case .address: TextRule.isAddress(text)
+        case .address: (try? NetworkAddress(parsing: text)) != nil
         case .endpoint: text.count <= maxLength && TextRule.isEndpoint(normalized(text))
         case .webAddress: TextRule.isWebAddress(normalized(text))
         case .url: TextRule.isURL(normalized(text))
@@ -109,11 +107,7 @@ package enum TextRule: Hashable, Sendable {
         let host = text[..<colon].dropFirst(scheme.count)
         let port = text[colon...].dropFirst()
         let isName = host.utf8.allSatisfy { isLowerAlphanumeric($0) || "._-".utf8.contains($0) }
-        let isBracketed = host.count > 2 && host.hasPrefix("[") && host.hasSuffix("]")
-        let isHex = host.utf8.dropFirst().dropLast().allSatisfy {
-            "0123456789abcdef:.".utf8.contains($0)
-        }
-        let isHost = isName || (isBracketed && isHex)
+        let isHost = isName || NetworkAddress.isBracketedIPv6(host)
         return (1...253).contains(host.utf8.count) && isHost && (1...5).contains(port.utf8.count)
             && port.utf8.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
     }
@@ -162,17 +156,6 @@ package enum TextRule: Hashable, Sendable {
         }
         return isAlphanumeric(first) && isAlphanumeric(last)
             && bytes.allSatisfy { isAlphanumeric($0) || "-_.".utf8.contains($0) }
-    }
-
-    private static func isAddress(_ text: String) -> Bool {
-        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-        let numbers = parts.compactMap { part -> UInt8? in
-            guard part.utf8.allSatisfy(isDigit), part == "0" || !part.hasPrefix("0") else {
-                return nil
-            }
-            return UInt8(part)
-        }
-        return parts.count == 4 && numbers.count == 4 && numbers[0] != 0 && numbers[0] < 224
     }
 
     private static func isDigit(_ byte: UInt8) -> Bool {

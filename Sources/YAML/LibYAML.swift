@@ -109,6 +109,7 @@ struct ParseEvent {
             let start = unsafe Mark(parser.pointee.context_mark)
             message += unsafe " (\(String(cString: context)) that began at \(start))"
         }
+        if line(at: place).contains("::") { message += "; write an IPv6 address in quotes" }
         return YAMLError(message, at: place)
     }
 
@@ -131,11 +132,14 @@ struct ParseEvent {
     }
 
     private func isTab(at mark: Mark) -> Bool {
+        line(at: mark).unicodeScalars.dropFirst(mark.column - 1).first == "\t"
+    }
+
+    private func line(at mark: Mark) -> String {
         let newline = UInt8(ascii: "\n")
         let lines = unsafe text.split(separator: newline, omittingEmptySubsequences: false)
-        guard unsafe mark.line <= lines.count else { return false }
-        let line = unsafe String(decoding: lines[mark.line - 1], as: UTF8.self)
-        return line.unicodeScalars.dropFirst(mark.column - 1).first == "\t"
+        guard unsafe mark.line <= lines.count else { return "" }
+        return unsafe String(decoding: lines[mark.line - 1], as: UTF8.self)
     }
 
     private func mark(ofByte offset: Int) -> Mark {

@@ -323,7 +323,9 @@ package struct RestoreJob: Sendable {
         if let record, let launch = launches.first(where: { !$0.isEmbedded }) {
             return try programs.path(of: launch, in: record)
         }
-        if case .etcd(_, let binary)? = try cluster.resource()?.spec.engine { return binary }
+        if case .etcd(_, let binary)? = try cluster.resource()?.spec.engine {
+            return findProgram(binary) ?? binary
+        }
         throw OperatorError(
             .refused,
             "the data directory was written by etcd, but this cluster has no etcd binary",

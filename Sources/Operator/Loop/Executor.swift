@@ -395,6 +395,7 @@ package struct Executor: Sendable {
             )
         }
         try ports.probe([member.slot])
+        let arguments = try ListenAddress.resolve(in: launch.arguments, host: member.slot.address)
         try stamp(name, record)
         let executable = try await binary(for: name, launch, record)
         if found == .intact, !launch.isEmbedded {
@@ -413,7 +414,7 @@ package struct Executor: Sendable {
         let process = try runtime.start(
             executable.path,
             // Where things are now, wherever they were at the first start.
-            launch.arguments + [
+            arguments + [
                 "--data-dir=\(files.data)", "--initial-cluster-state=\(state.rawValue)",
             ],
             data: files.data,

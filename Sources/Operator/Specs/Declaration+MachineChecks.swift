@@ -14,8 +14,8 @@ extension Declaration {
                 }
             }
         }
-        if let problem = timeZoneProblem(spec.backup.timeZone) {
-            found.append(warning("spec.backup.timeZone", problem))
+        for (field, zone) in spec.timeZones {
+            if let problem = timeZoneProblem(zone) { found.append(warning(field, problem)) }
         }
         if case .impossible(let why) = PortCheck.of(spec.network.address, port: 0) {
             let problem = "cannot listen on this machine: \(why); use one of its addresses"

@@ -6,14 +6,14 @@ package struct Declaration: Hashable, Sendable {
     /// With the defaults of this version where the file says nothing.
     package let cluster: EtcdCluster
     /// Nil: the file is gone, and `cluster` is what was accepted of it.
-    private let text: FieldTree?
+    let text: FieldTree?
     /// Where relative paths begin.
     private let folder: String
     /// What `validate` warns about; empty once the file is gone.
     let warnings: [SpecProblem]
 
     init(_ cluster: EtcdCluster, text: FieldTree? = nil, in folder: String = "/") {
-        self.cluster = cluster
+        self.cluster = cluster.searchingPath(text: text, in: folder)
         self.text = text
         self.folder = folder
         warnings = text.map { EtcdCluster.decode($0, in: folder).warnings } ?? []
@@ -26,6 +26,11 @@ package struct Declaration: Hashable, Sendable {
     ///
     /// Throws what is wrong with the two together, which this version's defaults may hide.
     package func cluster(for record: ClusterRecord) throws(SpecProblem) -> EtcdCluster {
+        let engine = record.accepted.spec.engine
+        return try withDefaults(of: record).searchingPath(text: text, in: folder, accepted: engine)
+    }
+
+    private func withDefaults(of record: ClusterRecord) throws(SpecProblem) -> EtcdCluster {
         guard let text, let defaults = record.defaults?.wrappedValue,
             defaults.spec != ClusterSpec()
         else { return cluster.succeeding(record.accepted) }
