@@ -1,177 +1,211 @@
-/// An `EtcdCluster` that was written for another operator, as one of ours.
+/// Another operator's cluster resource, converted to an `EtcdCluster`.
 package struct Conversion: Sendable {
-    /// Nil when something in it is wrong.
+    /// A safeguard of the original cluster that the converted one may lack.
+    package enum Protection: String, CaseIterable, Sendable {
+        case tls = "TLS"
+        case authentication = "AUTHENTICATION"
+        case backups = "BACKUPS"
+
+        var consequence: String {
+            switch self {
+            case .tls: "TLS WILL BE OFF, so traffic is unencrypted and certificates are not checked"
+            case .authentication:
+                "AUTHENTICATION WILL BE OFF, so any client can read and write every key; to enable "
+                    + "it, use --binary, run `etcdctl auth enable` and set "
+                    + "spec.auth.credentialsFile"
+            case .backups:
+                "NO BACKUPS WILL BE TAKEN until you set spec.backup.store and spec.backup.schedule"
+            }
+        }
+    }
+
+    /// Nil if any problem is an error.
     package let cluster: EtcdCluster?
-    /// What has no counterpart here, as warnings, and what is wrong, each with its place.
+    /// Errors, and a warning for each field that was dropped or changed.
     package let problems: [SpecProblem]
+    package let lostProtections: [Protection]
 
-    /// The groups of the operators whose resources are known, and whose they are.
-    package static let origins = [
-        "operator.etcd.io": "etcd-io/etcd-operator",
-        "etcd.database.coreos.com": "coreos/etcd-operator",
-    ]
+    /// The resources that can be converted, for messages.
+    package static var expectation: String {
+        let names: [String] = ConversionOrigin.all.map { origin in
+            let groups = origin.groups.joined(separator: " or ")
+            return "\(origin.kind) of \(groups)"
+        }
+        return names.joined(separator: ", ")
+    }
 
-    /// Reads a resource of one of the `origins`; nil for any other.
+    /// Returns nil for a resource of any other kind or API group.
     ///
-    /// - Parameter binary: The etcd program for its `version`; nil: the embedded member.
+    /// - Parameter binary: The etcd binary for the members; nil selects the embedded engine.
     package init?(_ tree: FieldTree, binary: String? = nil) {
         guard case .string(let version)? = tree["apiVersion"]?.value,
-            case .string(EtcdCluster.kind)? = tree["kind"]?.value,
-            let group = version.split(separator: "/").first,
-            Conversion.origins[String(group)] != nil
+            case .string(let kind)? = tree["kind"]?.value
         else { return nil }
-        var converter = Converter(binary: binary)
+        let group = String(version.prefix { $0 != "/" })
+        let origin = ConversionOrigin.all.first { $0.kind == kind && $0.groups.contains(group) }
+        guard let origin else { return nil }
+        var converter = Converter(origin: origin, binary: binary)
         converter.visit(tree, at: FieldPath())
         converter.finish(tree.mark)
+        let lost = converter.lost
         problems = converter.problems
-        let isWrong = problems.contains { $0.severity == .error }
-        cluster = isWrong ? nil : converter.cluster
+        lostProtections = Protection.allCases.filter { lost.contains($0) }
+        cluster = converter.hasErrors ? nil : converter.cluster
+    }
+
+    /// The items of a `List` or of a typed list such as `EtcdList`, or else the document itself.
+    package static func resources(in document: FieldTree) -> [FieldTree] {
+        guard case .string(let kind)? = document["kind"]?.value, kind.hasSuffix("List"),
+            case .list(let items)? = document["items"]?.value
+        else { return [document] }
+        return items.flatMap { resources(in: $0) }
     }
 }
 
-/// One pass over a foreign resource. Both operators know few fields, and call most of them alike.
-private struct Converter {
-    let binary: String?
+/// Builds an `EtcdCluster` by applying an origin's rules to each field of a resource.
+struct Converter {
+    private let origin: ConversionOrigin
+    private let binary: String?
     private(set) var cluster = EtcdCluster(metadata: Metadata(name: ""))
     private(set) var problems: [SpecProblem] = []
-    private var compaction: (mode: String?, retention: String?)
-    private var arguments: [ClusterSpec.Argument] = []
+    private(set) var lost: Set<Conversion.Protection> = []
+    private var compactionMode = "periodic"
+    private var compactionRetention: String?
+    /// As in etcd, the last value of a repeated flag wins.
+    private var arguments: [String: String] = [:]
 
-    init(binary: String?) {
+    var hasErrors: Bool { problems.contains { $0.severity == .error } }
+
+    init(origin: ConversionOrigin, binary: String?) {
+        self.origin = origin
         self.binary = binary
         guard let binary else { return }
         set("spec.engine.type", .string("etcd"), nil)
         set("spec.engine.etcd.binary", .string(binary), nil)
     }
 
-    /// Fields that are called otherwise here, or the same.
-    private static let counterparts = [
-        "metadata.name": "metadata.name",
-        "metadata.namespace": "metadata.namespace",
-        "metadata.labels": "metadata.labels",
-        "metadata.annotations": "metadata.annotations",
-        "spec.size": "spec.replicas",
-        "spec.paused": "spec.paused",
-    ]
-
-    /// Written by an API server or an operator, and nobody's wish.
-    private static let written: Set<String> = [
-        "apiVersion", "kind", "status", "metadata.uid", "metadata.generation",
-        "metadata.resourceVersion", "metadata.creationTimestamp", "metadata.managedFields",
-        "metadata.selfLink",
-    ]
-
-    /// Why fields have no counterpart.
-    private static let reasons = [
-        "spec.tls": "TLS is not supported yet, so traffic will be unencrypted",
-        "spec.TLS": "TLS is not supported yet, so traffic will be unencrypted",
-        "spec.storageSpec": "members store their data in the operator's state directory",
-        "spec.imageRegistry": "members run from a binary, not an image; set one with --binary",
-        "spec.repository": "members run from a binary, not an image; set one with --binary",
-        "spec.podTemplate": "members are processes, not pods",
-        "spec.pod": "members are processes, not pods",
-    ]
-
     mutating func visit(_ tree: FieldTree, at path: FieldPath) {
-        for field in tree.fields where field.value.value != .null {
-            let child = path.appending(field.key)
-            let mark = field.keyMark
-            let name = "\(child)"
-            if Converter.written.contains(name) { continue }
-            if let ours = Converter.counterparts[name] {
-                set(ours, field.value.value, field.value.mark)
-            } else if name == "spec.version" {
-                take(version: field.value, mark)
-            } else if name == "spec.etcdOptions" {
-                take(options: field.value)
-            } else if name == "spec.pod.etcdEnv" {
-                take(environment: field.value)
-            } else if ["metadata", "spec", "spec.pod"].contains(name) {
-                visit(field.value, at: child)
-            } else {
-                let why = Converter.reasons[name] ?? Converter.reasons["\(path)"]
-                warn(
-                    child,
-                    "has no equivalent and was dropped" + (why.map { ": \($0)" } ?? ""),
-                    mark
-                )
+        for field in fields(of: tree, at: path) { take(field, at: path.appending(field.key)) }
+    }
+
+    private mutating func take(_ field: FieldTree.Field, at path: FieldPath) {
+        let tree = field.value
+        guard let rule = origin.rule(for: path) else {
+            let section = path.names.dropFirst().first
+            let isPod = section == "pod" || section == "podTemplate"
+            return drop(path, isPod ? ConversionOrigin.noPods : nil, field.keyMark)
+        }
+        switch rule {
+        case .ignored: break
+        case .field(let target): set(target, tree.value, tree.mark)
+        case .flag(let name): take(flag: name, from: tree, at: path)
+        case .group: visit(tree, at: path)
+        case .namedItems:
+            for item in items(of: tree, at: path) {
+                let name = Converter.text(of: item["name"]) ?? ""
+                take(FieldTree.Field(name, item, keyMark: item.mark), at: path.appending(name))
             }
+        case .version: take(version: tree, at: path, field.keyMark)
+        case .arguments: take(arguments: tree, at: path)
+        case .options: take(options: tree, at: path)
+        case .environment: take(environment: tree, at: path)
+        case .druidBackup: take(druidBackup: tree, at: path)
+        case .dropped(let reason): drop(path, reason, field.keyMark)
+        case .lost(let protection, let off):
+            guard tree.value != off else { return }
+            let consequence = lose(protection)
+            drop(path, consequence, field.keyMark)
         }
     }
 
-    /// What several fields say together.
+    /// Sets what depends on several fields, and validates the manifest that will be printed.
     mutating func finish(_ mark: SourceMark?) {
-        let retention = compaction.retention ?? "0"
-        if retention != "0" {
-            let isPeriodic = compaction.mode ?? "periodic" == "periodic"
-            let place = "spec.settings.autoCompaction"
-            set("\(place).mode", .string(isPeriodic ? "Periodic" : "Revision"), mark)
-            let count = Int64(retention)
-            if isPeriodic {
-                // A bare number means hours.
-                set("\(place).retention", .string(count == nil ? retention : "\(retention)h"), mark)
-            } else {
-                set("\(place).revisions", count.map { .integer($0) } ?? .string(retention), mark)
-            }
-        }
-        cluster.spec.settings.extraArgs = arguments.sorted { $0.name < $1.name }
-        // What does not go together is found as in any other spec.
-        guard !problems.contains(where: { $0.severity == .error }) else { return }
-        problems += EtcdCluster.decode(cluster.tree).errors.map { problem in
-            SpecProblem(
-                severity: .error,
-                path: problem.path,
-                message: problem.message,
-                mark: mark
-            )
+        setCompaction(mark)
+        cluster.spec.settings.extraArgs = arguments.sorted { $0.key < $1.key }
+            .map { ClusterSpec.Argument(name: $0.key, value: $0.value) }
+        // kubectl's copy of the original resource does not describe the converted one.
+        cluster.metadata.annotations["kubectl.kubernetes.io/last-applied-configuration"] = nil
+        guard !hasErrors else { return }
+        for problem in EtcdCluster.decode(cluster.brief).problems {
+            report(problem.severity, problem.path, problem.message, mark)
         }
     }
 
-    private mutating func take(version tree: FieldTree, _ mark: SourceMark?) {
+    private mutating func setCompaction(_ mark: SourceMark?) {
+        let place = "spec.settings.autoCompaction"
+        let isPeriodic = compactionMode == "periodic"
+        let retention = compactionRetention ?? (isPeriodic ? origin.defaultRetention : "0")
+        if retention.isEmpty || Converter.duration(retention) == Duration.zero { return }
+        let count = Int64(retention)
+        if isPeriodic {
+            set("\(place).mode", .string("Periodic"), mark)
+            // A bare number means hours.
+            set("\(place).retention", .string(count == nil ? retention : "\(retention)h"), mark)
+        } else if compactionMode == "revision" {
+            set("\(place).mode", .string("Revision"), mark)
+            set("\(place).revisions", Converter.number(retention), mark)
+        } else {
+            let message = "expected periodic or revision, found \"\(compactionMode)\""
+            report(.error, "\(place).mode", message, mark)
+        }
+    }
+
+    private mutating func take(version tree: FieldTree, at path: FieldPath, _ mark: SourceMark?) {
         guard case .string(let text) = tree.value else {
-            return warn(FieldPath(parsing: "spec.version"), "is not a string and was ignored", mark)
+            return warn(path, "is not a string and was ignored", mark)
         }
         let version = String(text.drop { $0 == "v" })
         if binary != nil {
             set("spec.engine.etcd.version", .string(version), tree.mark)
-        } else if !version.hasPrefix("3.5.") {
+        } else if !"\(version).".hasPrefix("3.5.") {
             let message =
                 "\(text) was dropped: the embedded engine is etcd 3.5; use --binary to run another "
                 + "version"
-            warn(FieldPath(parsing: "spec.version"), message, mark)
+            warn(path, message, mark)
         }
     }
 
     /// `--name=value`, `--name value` or `--name`.
-    private mutating func take(options tree: FieldTree) {
-        guard case .list(let items) = tree.value else { return }
-        var name: (text: String, mark: SourceMark?)?
-        for item in items {
-            guard case .string(let text) = item.value else { continue }
-            let isName = text.hasPrefix("-")
-            if let name { take(flag: name.text, isName ? "true" : text, name.mark) }
-            name = nil
-            guard isName else { continue }
-            let parts = text.drop { $0 == "-" }.split(separator: "=", maxSplits: 1)
-            let flag = parts.first.map(String.init) ?? ""
-            if parts.count > 1 {
-                take(flag: flag, String(parts[1]), item.mark)
+    private mutating func take(arguments tree: FieldTree, at path: FieldPath) {
+        var rest = items(of: tree, at: path)[...]
+        while let item = rest.popFirst() {
+            guard let text = Converter.text(of: item), text.hasPrefix("-") else {
+                warn(path, "dropped \(item.kindDescription), which is not a flag", item.mark)
+                continue
+            }
+            let flag = text.drop { $0 == "-" }
+            let name = String(flag.prefix { $0 != "=" })
+            if flag.count > name.count {
+                take(flag: name, String(flag.dropFirst(name.count + 1)), item.mark)
+            } else if let value = Converter.text(of: rest.first), !value.hasPrefix("-") {
+                rest.removeFirst()
+                take(flag: name, value, item.mark)
             } else {
-                name = (flag, item.mark)
+                take(flag: name, "true", item.mark)
             }
         }
-        if let name { take(flag: name.text, "true", name.mark) }
+    }
+
+    private mutating func take(options tree: FieldTree, at path: FieldPath) {
+        for field in fields(of: tree, at: path) {
+            let child = path.appending(field.key)
+            if origin.rule(for: child) != nil || !TextRule.flagName.accepts(field.key) {
+                take(field, at: child)
+            } else if field.value.value == .string("") {
+                // An empty value stands for a flag without a value.
+                take(flag: field.key, "true", field.keyMark)
+            } else {
+                take(flag: field.key, from: field.value, at: child)
+            }
+        }
     }
 
     /// `ETCD_QUOTA_BACKEND_BYTES` is `--quota-backend-bytes`.
-    private mutating func take(environment tree: FieldTree) {
-        guard case .list(let items) = tree.value else { return }
-        for item in items {
-            guard case .string(let name)? = item["name"]?.value, name.hasPrefix("ETCD_"),
-                case .string(let value)? = item["value"]?.value
-            else {
-                let path = FieldPath(parsing: "spec.pod.etcdEnv")
-                warn(path, "dropped an entry that does not set an etcd flag", item.mark)
+    private mutating func take(environment tree: FieldTree, at path: FieldPath) {
+        for item in items(of: tree, at: path) {
+            let name = Converter.text(of: item["name"]) ?? "an entry"
+            guard name.hasPrefix("ETCD_"), let value = Converter.text(of: item["value"]) else {
+                warn(path, "dropped \(name), which does not set an etcd flag to a value", item.mark)
                 continue
             }
             let flag = name.dropFirst("ETCD_".count).lowercased()
@@ -180,45 +214,106 @@ private struct Converter {
         }
     }
 
+    private mutating func take(flag name: String, from tree: FieldTree, at path: FieldPath) {
+        guard let value = Converter.text(of: tree) else {
+            return reject(tree, at: path, "a string")
+        }
+        take(flag: name, value, tree.mark)
+    }
+
     private mutating func take(flag name: String, _ value: String, _ mark: SourceMark?) {
-        let number = Int64(value).map { FieldTree.Value.integer($0) } ?? .string(value)
+        let number = Converter.number(value)
         switch name {
         case "heartbeat-interval":
             set("spec.settings.heartbeatInterval", .string("\(value)ms"), mark)
         case "election-timeout": set("spec.settings.electionTimeout", .string("\(value)ms"), mark)
         case "snapshot-count": set("spec.settings.snapshotCount", number, mark)
         case "max-request-bytes": set("spec.settings.maxRequestBytes", number, mark)
-        case "quota-backend-bytes": set("spec.storage.quota", number, mark)
-        case "auto-compaction-mode": compaction.mode = value
-        case "auto-compaction-retention": compaction.retention = value
+        case "quota-backend-bytes":
+            // 0 asks for the default.
+            if value != "0" { set("spec.storage.quota", number, mark) }
+        case "auto-compaction-mode": compactionMode = value.isEmpty ? "periodic" : value
+        case "auto-compaction-retention": compactionRetention = value
+        case "metrics" where value == "basic": arguments[name] = nil
         default:
-            if let why = ManagedFlags.refusal(of: name) {
-                warn(FieldPath(), "dropped flag --\(name): \(why)", mark)
-            } else {
-                arguments.append(ClusterSpec.Argument(name: name, value: value))
+            guard let refusal = ManagedFlags.refusal(of: name) else {
+                arguments[name] = value
+                return
             }
+            let suffixes = ["auto-tls", "cert-file", "key-file", "ca-file", "cert-auth"]
+            let enablesTLS = value != "false" && suffixes.contains { name.hasSuffix($0) }
+            let reason = enablesTLS ? lose(.tls) : refusal
+            warn(FieldPath(), "dropped flag --\(name): \(reason)", mark)
         }
     }
 
-    private mutating func set(_ path: String, _ value: FieldTree.Value, _ mark: SourceMark?) {
+    /// The fields of a map that are not null. Reports an error for any other value.
+    mutating func fields(of tree: FieldTree, at path: FieldPath) -> [FieldTree.Field] {
+        if case .map(let fields) = tree.value { return fields.filter { $0.value.value != .null } }
+        reject(tree, at: path, "a map")
+        return []
+    }
+
+    private mutating func items(of tree: FieldTree, at path: FieldPath) -> [FieldTree] {
+        if case .list(let items) = tree.value { return items }
+        reject(tree, at: path, "a list")
+        return []
+    }
+
+    static func text(of tree: FieldTree?) -> String? {
+        guard let tree else { return nil }
+        switch tree.value {
+        case .string(let text), .number(let text): return text
+        case .integer(let number): return "\(number)"
+        case .bool(let flag): return "\(flag)"
+        case .null, .list, .map: return nil
+        }
+    }
+
+    /// Nil for invalid text, which `set` reports.
+    static func duration(_ text: String) -> Duration? { try? Duration(parsing: text) }
+
+    static func number(_ text: String) -> FieldTree.Value {
+        guard let number = Int64(text) else { return .string(text) }
+        return .integer(number)
+    }
+
+    mutating func set(_ path: String, _ value: FieldTree.Value, _ mark: SourceMark?) {
         guard let field = EtcdCluster.schema.field(FieldPath(parsing: path)) else {
             fatalError("unknown field \(path)")
         }
         for fault in field.write(&cluster, FieldTree(value, mark: mark)) {
-            problems.append(
-                SpecProblem(
-                    severity: .error,
-                    path: "\(fault.key.map(field.path.appending) ?? field.path)",
-                    message: fault.message,
-                    mark: fault.mark ?? mark
-                )
-            )
+            let place = fault.key.map(field.path.appending) ?? field.path
+            report(.error, place.description, fault.message, fault.mark ?? mark)
         }
     }
 
-    private mutating func warn(_ path: FieldPath, _ message: String, _ mark: SourceMark?) {
-        problems.append(
-            SpecProblem(severity: .warning, path: "\(path)", message: message, mark: mark)
-        )
+    /// Records the loss, and returns its consequence for a warning.
+    mutating func lose(_ protection: Conversion.Protection) -> String {
+        lost.insert(protection)
+        return protection.consequence
+    }
+
+    mutating func drop(_ path: FieldPath, _ reason: String?, _ mark: SourceMark?) {
+        let suffix = reason.map { ": \($0)" } ?? ""
+        warn(path, "has no equivalent and was dropped\(suffix)", mark)
+    }
+
+    mutating func warn(_ path: FieldPath, _ message: String, _ mark: SourceMark?) {
+        report(.warning, path.description, message, mark)
+    }
+
+    mutating func reject(_ tree: FieldTree, at path: FieldPath, _ expected: String) {
+        let message = "expected \(expected), found \(tree.kindDescription)"
+        report(.error, path.description, message, tree.mark)
+    }
+
+    private mutating func report(
+        _ severity: SpecProblem.Severity,
+        _ path: String,
+        _ message: String,
+        _ mark: SourceMark?
+    ) {
+        problems.append(SpecProblem(severity: severity, path: path, message: message, mark: mark))
     }
 }

@@ -108,4 +108,177 @@ import YAML
         #expect(try convert(Self.modern.replacing("operator.etcd.io", with: "apps")) == nil)
         #expect(try convert("[1]") == nil)
     }
+
+    /// Converts a valid resource, and checks that the printed manifest is valid and equivalent.
+    private func converted(_ text: String) throws -> (spec: ClusterSpec, result: Conversion) {
+        let conversion = try #require(try convert(text))
+        let cluster = try #require(conversion.cluster, "\(conversion.problems)")
+        let decoded = EtcdCluster.decode(cluster.brief)
+        #expect(decoded.resource == cluster, "\(decoded.problems)")
+        return (cluster.spec, conversion)
+    }
+
+    private static func resource(_ version: String, _ kind: String, spec: String) -> String {
+        "apiVersion: \(version)\nkind: \(kind)\nmetadata: { name: a }\nspec: { \(spec) }"
+    }
+
+    private static func druid(backup: String) -> String {
+        resource("druid.gardener.cloud/v1alpha1", "Etcd", spec: "backup: { \(backup) }")
+    }
+
+    private static let s3Store = "store: { provider: aws, container: vault, prefix: a }"
+
+    @Test func `an exported druid Etcd keeps its settings and names each dropped field`() throws {
+        let (spec, result) = try converted(
+            """
+            apiVersion: druid.gardener.cloud/v1alpha1
+            kind: Etcd
+            metadata:
+              name: ledger
+              namespace: shoot--shop--live
+              labels: { role: main }
+              annotations: { kubectl.kubernetes.io/last-applied-configuration: "{}" }
+              managedFields: [{ manager: druid }]
+            spec:
+              replicas: 5
+              etcd:
+                quota: 2Gi
+                snapshotCount: 5000
+                metrics: basic
+                defragmentationSchedule: "0 */24 * * *"
+                heartbeatDuration: 10s
+                peerUrlTls: { serverTLSSecretRef: { name: peer } }
+                authSecretRef: { name: root }
+              sharedConfig: { autoCompactionMode: periodic, autoCompactionRetention: 45m }
+              backup:
+                fullSnapshotSchedule: "15 3 * * *"
+                deltaSnapshotPeriod: 5m0s
+                deltaSnapshotMemoryLimit: 100Mi
+                deltaSnapshotRetentionPeriod: 48h
+                garbageCollectionPolicy: LimitBased
+                maxBackupsLimitBasedGC: 2
+                compression: { enabled: true }
+                store:
+                  provider: S3
+                  container: vault
+                  prefix: shop/ledger
+                  endpointOverride: https://s3.example.com
+                  secretRef: { name: vault }
+              storageCapacity: 25Gi
+            status: { ready: true }
+            """
+        )
+        let metadata = Metadata(
+            name: "ledger",
+            namespace: "shoot--shop--live",
+            labels: ["role": "main"]
+        )
+        #expect(result.cluster?.metadata == metadata)
+        #expect(spec.replicas == 5)
+        #expect(spec.storage.quota == Quantity(bytes: 2 << 30))
+        #expect(spec.settings.snapshotCount == 5000)
+        #expect(spec.settings.autoCompaction.retention == .seconds(2700))
+        #expect(spec.maintenance.defragment.schedule?.text == "0 */24 * * *")
+        #expect(spec.backup.schedule?.text == "15 3 * * *")
+        #expect(spec.backup.continuous.flushInterval == .seconds(300))
+        #expect(spec.backup.continuous.flushSize == Quantity(bytes: 64 << 20))
+        #expect(spec.backup.retention.keepLast == 3)
+        #expect(spec.backup.retention.window == .seconds(172_800))
+        #expect(spec.backup.store.s3?.bucket == "vault")
+        #expect(spec.backup.store.s3?.prefix == "shop/ledger")
+        #expect(spec.backup.store.s3?.endpoint == "https://s3.example.com")
+        #expect(result.lostProtections == [.tls, .authentication])
+        let expected: [String] = [
+            "spec.etcd.heartbeatDuration", "spec.etcd.peerUrlTls", "spec.etcd.authSecretRef",
+            "spec.backup.store", "spec.backup.store.secretRef",
+            "spec.backup.deltaSnapshotMemoryLimit", "spec.backup.maxBackupsLimitBasedGC",
+            "spec.backup.compression", "spec.storageCapacity",
+        ]
+        #expect(result.problems.map(\.path) == expected)
+    }
+
+    @Test func `fields that a druid Etcd leaves out get druid's defaults`() throws {
+        let spec = try converted(Self.druid(backup: Self.s3Store)).spec
+        #expect(spec.settings.autoCompaction.mode == .periodic)
+        #expect(spec.settings.autoCompaction.retention == .seconds(1800))
+        #expect(spec.backup.schedule?.text == "0 * * * *")
+        #expect(spec.backup.retention.policy == .keepLast)
+        #expect(spec.backup.continuous.isEnabled)
+    }
+
+    @Test func `druid's delta snapshots can be disabled or kept for 30 days`() throws {
+        let off = try converted(Self.druid(backup: "\(Self.s3Store), deltaSnapshotPeriod: 0s"))
+        #expect(!off.spec.backup.continuous.isEnabled)
+        let month = Self.druid(backup: "\(Self.s3Store), deltaSnapshotRetentionPeriod: 720h")
+        #expect(try converted(month).spec.backup.retention.policy == .window)
+    }
+
+    @Test(arguments: ["provider: gcp, container: b", "provider: ECS, container: b", "provider: S3"])
+    func `a druid store that cannot be converted is reported as a loss`(store: String) throws {
+        let text = Self.druid(backup: "fullSnapshotSchedule: '0 1 * * *', store: { \(store) }")
+        let (spec, result) = try converted(text)
+        #expect(spec.backup == ClusterSpec.Backup())
+        #expect(result.lostProtections == [.backups])
+        #expect(result.problems.last?.path == "spec.backup.fullSnapshotSchedule")
+    }
+
+    @Test func `an aenix cluster keeps its options and its container's flags`() throws {
+        let (spec, result) = try converted(
+            """
+            apiVersion: etcd.aenix.io/v1alpha1
+            kind: EtcdCluster
+            metadata: { name: tenant }
+            spec:
+              replicas: 5
+              options: { snapshot-count: "500", max-txn-ops: "64", pre-vote: "" }
+              security: { enableAuth: false, tls: {} }
+              podTemplate:
+                spec:
+                  containers:
+                    - name: etcd
+                      args: [--max-txn-ops, 256, --peer-auto-tls]
+                      env: [{ name: ETCD_ELECTION_TIMEOUT, value: "2000" }]
+                    - name: exporter
+            """
+        )
+        #expect(spec.replicas == 5)
+        #expect(spec.settings.snapshotCount == 500)
+        #expect(spec.settings.electionTimeout == .seconds(2))
+        #expect(spec.settings.extraArgs.map(\.value) == ["256", "true"])
+        #expect(result.lostProtections == [.tls])
+        #expect(result.problems.map(\.path) == ["", "spec.podTemplate.spec.containers.exporter"])
+    }
+
+    @Test func `a cozystack cluster is converted from a typed JSON list`() throws {
+        let text = """
+            {"kind": "EtcdClusterList", "items": [
+              {"apiVersion": "v1", "kind": "Secret"},
+              {"apiVersion": "etcd-operator.cozystack.io/v1alpha2", "kind": "EtcdCluster",
+               "metadata": {"name": "tenant"},
+               "spec": {"replicas": 1, "version": "3.5.21", "auth": {"enabled": true},
+                 "tls": {"peer": {"secretRef": {"name": "peer"}}},
+                 "options": {"quotaBackendBytes": 0, "autoCompactionMode": "revision",
+                   "autoCompactionRetention": "900", "newOption": 1}}}]}
+            """
+        let items = Conversion.resources(in: FieldTree(try Node.parse(Array(text.utf8))[0]))
+        let conversions = items.compactMap { Conversion($0) }
+        #expect(conversions.count == 1)
+        let result = try #require(conversions.first)
+        let spec = try #require(result.cluster).spec
+        #expect(spec.replicas == 1)
+        #expect(spec.settings.autoCompaction.mode == .revision)
+        #expect(spec.settings.autoCompaction.revisions == 900)
+        #expect(result.lostProtections == [.tls, .authentication])
+        #expect(result.problems.last?.path == "spec.options.newOption")
+    }
+
+    @Test(arguments: [
+        "etcd: 5", "etcd: { quota: [] }", "etcd: { defragmentationSchedule: often }",
+        "sharedConfig: { autoCompactionMode: hourly, autoCompactionRetention: '1' }",
+    ])
+    func `a malformed field is an error`(spec: String) throws {
+        let text = Self.resource("druid.gardener.cloud/v1alpha1", "Etcd", spec: spec)
+        let conversion = try #require(try convert(text))
+        #expect(conversion.cluster == nil)
+    }
 }

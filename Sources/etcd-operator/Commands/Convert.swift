@@ -5,13 +5,14 @@ import YAML
 
 struct Convert: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Convert EtcdCluster manifests from other etcd operators.",
+        abstract: "Convert cluster manifests from other etcd operators.",
         discussion: """
-            Reads EtcdClusters written for etcd-io/etcd-operator (operator.etcd.io) or \
-            coreos/etcd-operator (etcd.database.coreos.com) and prints manifests for this \
-            operator, omitting default values. Each field that has no equivalent is reported on \
-            standard error with its location. Nothing is started or changed. If any input is \
-            invalid, prints no manifests and exits with 1.
+            Reads the EtcdCluster of etcd-io/etcd-operator, coreos/etcd-operator and \
+            cozystack/etcd-operator (formerly aenix), and the Etcd of gardener/etcd-druid, as YAML \
+            or JSON. Prints manifests for this operator, omitting default values. Other kinds are \
+            skipped. Each field that has no equivalent is reported on standard error with its \
+            location; TLS and authentication are never carried over. Nothing is started or \
+            changed. If any input is invalid, prints no manifests and exits with 1.
 
             EXAMPLES
               # Convert a file
@@ -26,7 +27,14 @@ struct Convert: ParsableCommand {
     )
 
     @Argument(help: "Files or directories to convert, or - for standard input.")
-    var paths: [String]
+    var paths: [String] = []
+
+    @Option(
+        name: .shortAndLong,
+        help: ArgumentHelp("A file or directory to convert. Can be repeated.", valueName: "file"),
+        completion: .file()
+    )
+    var filename: [String] = []
 
     @Option(
         help: ArgumentHelp(
@@ -37,56 +45,82 @@ struct Convert: ParsableCommand {
     )
     var binary: String?
 
-    func run() throws {
-        var documents: [FieldTree] = []
-        var isWrong = false
-        for source in try paths.flatMap({ try SpecSource.files(at: $0) }) {
-            for tree in try Convert.resources(in: source) {
-                guard let conversion = Conversion(tree, binary: binary.map(absolutePath)) else {
-                    tell(Convert.refusal(of: tree), in: source)
-                    continue
-                }
-                for problem in conversion.problems { tell(problem, in: source) }
-                if let cluster = conversion.cluster { documents.append(cluster.brief) }
-                isWrong = isWrong || conversion.cluster == nil
-            }
+    func validate() throws {
+        if paths.isEmpty, filename.isEmpty {
+            throw ValidationError("specify a file or directory to convert, or - for standard input")
         }
-        if isWrong { throw CommandFailure(.failed, "conversion failed; fix the errors above") }
-        if documents.isEmpty { throw CommandFailure(.notFound, "found no EtcdCluster to convert") }
-        Terminal.standardOutput.write(documents.map(\.yaml).joined(separator: "---\n"))
     }
 
-    /// Every document, and every item of those that are lists.
+    func run() throws {
+        var documents: [FieldTree] = []
+        var declaredIn: [ClusterName: String] = [:]
+        var alerts: [String] = []
+        var hasErrors = false
+        let inputs: [String] = filename + paths
+        for source in try inputs.flatMap({ try SpecSource.files(at: $0) }) {
+            for tree in try Convert.resources(in: source) {
+                guard let conversion = Conversion(tree, binary: binary.map(absolutePath)) else {
+                    report(Convert.skipNote(for: tree), in: source)
+                    continue
+                }
+                for problem in conversion.problems { report(problem, in: source) }
+                guard let cluster = conversion.cluster else {
+                    hasErrors = true
+                    continue
+                }
+                if let other = declaredIn.updateValue(source.path, forKey: cluster.name) {
+                    let text =
+                        "cluster \(cluster.name) is also declared in \(other); rename one of them"
+                    report(
+                        SpecProblem(severity: .error, path: "", message: text, mark: tree.mark),
+                        in: source
+                    )
+                    hasErrors = true
+                }
+                documents.append(cluster.brief)
+                let lost = conversion.lostProtections.map(\.rawValue).joined(separator: ", ")
+                if !lost.isEmpty {
+                    alerts.append("warning: \(cluster.name) WILL RUN WITHOUT \(lost)\n")
+                }
+            }
+        }
+        if hasErrors { throw CommandFailure(.failed, "conversion failed; fix the errors above") }
+        if documents.isEmpty {
+            throw CommandFailure(
+                .notFound,
+                "found no cluster to convert",
+                remedy: "expected one of: \(Conversion.expectation)"
+            )
+        }
+        Terminal.standardOutput.write(documents.map(\.yaml).joined(separator: "---\n"))
+        // Repeated last, because one resource can produce dozens of harmless warnings.
+        for alert in alerts { Terminal.standardError.write(alert) }
+    }
+
+    /// Every document, with lists replaced by their items.
     private static func resources(in source: SpecSource) throws -> [FieldTree] {
         let bytes = try source.read()
         do throws(YAMLError) {
-            return try Node.parse(bytes).filter { !$0.isNull }.flatMap { node in
-                let tree = FieldTree(node)
-                guard tree["kind"] == "List", case .list(let items)? = tree["items"]?.value else {
-                    return [tree]
-                }
-                return items
-            }
+            let nodes = try Node.parse(bytes).filter { !$0.isNull }
+            return nodes.flatMap { Conversion.resources(in: FieldTree($0)) }
         } catch {
             let text = String(decoding: bytes, as: UTF8.self)
             throw CommandFailure(.failed, error.described(in: source.path, text: text))
         }
     }
 
-    private static func refusal(of tree: FieldTree) -> SpecProblem {
+    private static func skipNote(for tree: FieldTree) -> SpecProblem {
         let kind = tree["kind"]?.kindDescription ?? "(none)"
         let version = tree["apiVersion"]?.kindDescription ?? "(none)"
-        let known = Conversion.origins.keys.sorted().joined(separator: " or ")
         return SpecProblem(
             severity: .warning,
             path: "",
-            message:
-                "skipped: expected an EtcdCluster of \(known), found kind \(kind) of \(version)",
+            message: "skipped: kind \(kind) of \(version) is not a cluster of a supported operator",
             mark: tree.mark
         )
     }
 
-    private func tell(_ problem: SpecProblem, in source: SpecSource) {
+    private func report(_ problem: SpecProblem, in source: SpecSource) {
         Terminal.standardError.write(problem.described(in: source.path) + "\n")
     }
 }
