@@ -66,7 +66,7 @@ enum CheckCommands {
                 """
             )
         }
-        print("verdict", "good")
+        print("verdict", "ok")
     }
 
     private static func logDirectory(_ call: Command.Call) throws(Fatal) -> String {
@@ -157,7 +157,7 @@ enum CheckCommands {
         }
         var report = StoreReport(view)
         switch checksum {
-        case .right: report.note("checksum", "right")
+        case .right: report.note("checksum", "ok")
         case .absent: report.note("checksum", "none (a database file, not a saved snapshot)")
         case .wrong:
             report.problem("the checksum at the end of the file does not match the database")
@@ -168,7 +168,7 @@ enum CheckCommands {
     private static func tell(_ report: StoreReport) -> ExitCode {
         for fact in report.facts { print(fact.name, fact.value) }
         for problem in report.problems { print("problem", problem) }
-        print("verdict", report.problems.isEmpty ? "good" : "DAMAGED")
+        print("verdict", report.problems.isEmpty ? "ok" : "DAMAGED")
         return report.problems.isEmpty ? .stopped : .corruption
     }
 
