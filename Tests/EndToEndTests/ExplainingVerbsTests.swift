@@ -315,11 +315,13 @@ extension EndToEndTests {
             let sleeper = try Program(
                 "\(builtPrograms())/etcd-operator",
                 ["exec", "quickstart", "--state-dir", cluster.stateDirectory, "--"]
-                    + ["sh", "-c", "echo begun; read forever </dev/zero"]
+                    + ["sh", "-c", "echo begun; exec sleep 600"]
             )
+            defer { sleeper.signal(SIGKILL) }
             try await eventually("it has begun") { sleeper.output == "begun\n" }
-            let name = try readFile("/proc/\(sleeper.pid)/comm")
-            #expect(String(decoding: name, as: UTF8.self) == "sh\n")
+            try await eventually("the program has replaced etcd-operator in its process") {
+                try readFile("/proc/\(sleeper.pid)/comm") == Array("sleep\n".utf8)
+            }
             sleeper.signal(SIGINT)
             #expect(try await sleeper.waitForExit() == 128 + SIGINT)
             await cluster.stop()
