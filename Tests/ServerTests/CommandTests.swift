@@ -95,8 +95,8 @@ extension RunningMembers {
             #expect(restored.output.contains("revision 51"))
             let hash = try await run("hashkv", "bare.db")
             #expect(try await run("hashkv", "d").output == hash.output)
-            #expect(try await run("check", "store", "d").output.hasSuffix("verdict: good\n"))
-            #expect(try await run("check", "wal", "d").output.hasSuffix("verdict: good\n"))
+            #expect(try await run("check", "store", "d").output.hasSuffix("verdict: ok\n"))
+            #expect(try await run("check", "wal", "d").output.hasSuffix("verdict: ok\n"))
             let again = try await run(
                 "snapshot",
                 "restore",
