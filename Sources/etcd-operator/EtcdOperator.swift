@@ -15,7 +15,8 @@ struct EtcdOperator: AsyncParsableCommand {
             recorded state.
 
             Name a cluster as NAME, etcdcluster NAME or ec/NAME, and its namespace with -n. With \
-            -o json or -o yaml, a list is one document of kind List.
+            -o json or -o yaml, a list is one document of kind List. As in kubectl, -n and \
+            --state-dir may precede the command, and -oyaml means -o yaml.
 
             EXAMPLES
               # Start a three-member cluster
@@ -56,7 +57,7 @@ struct EtcdOperator: AsyncParsableCommand {
         // Whoever has started it may not have wanted to know of children, and that is passed on.
         _ = signal(SIGCHLD, SIG_DFL)
         do {
-            var command = try parseAsRoot()
+            var command = try Invocation.parse(Array(CommandLine.arguments.dropFirst()))
             if var waiting = command as? any AsyncParsableCommand {
                 try await waiting.run()
             } else {

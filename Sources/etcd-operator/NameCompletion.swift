@@ -34,6 +34,7 @@ extension CompletionKind {
             for option in options {
                 if word == option, index + 1 < words.count { return words[index + 1] }
                 if word.hasPrefix("\(option)=") { return String(word.dropFirst(option.count + 1)) }
+                if option.count == 2, word.hasPrefix(option) { return String(word.dropFirst(2)) }
             }
         }
         return nil
