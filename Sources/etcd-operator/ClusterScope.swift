@@ -33,10 +33,9 @@ struct ClusterScope: ParsableArguments {
         get throws { words.isEmpty ? nil : namespace.name(try ResourceKind.name(in: words)) }
     }
 
-    /// A spec file that names no cluster is in every scope but that of a single cluster.
-    func includes(fileOf cluster: ClusterName?) throws -> Bool {
-        guard let cluster else { return words.isEmpty }
-        return try contains(cluster)
+    func filter(_ labels: SelectorOption) throws -> ResourceFilter {
+        let names: [String] = try one.map { [$0.name] } ?? []
+        return try ResourceFilter(names: names, namespace, allNamespaces: allNamespaces, labels)
     }
 
     func contains(_ name: ClusterName) throws -> Bool {

@@ -15,7 +15,7 @@ let optionalClusterHelp = ArgumentHelp(
     valueName: "cluster"
 )
 
-/// One cluster by name, or all of them.
+/// One cluster by name, those that match a label selector, or all of them.
 struct ClusterSelection: ParsableArguments {
     @Argument(help: clusterHelp, completion: .clusterNames)
     var words: [String] = []
@@ -23,15 +23,26 @@ struct ClusterSelection: ParsableArguments {
     @Flag(help: "Select all clusters in the namespace.")
     var all = false
 
-    @Flag(name: [.customShort("A"), .long], help: "With --all, include all namespaces.")
+    @Flag(name: [.customShort("A"), .long], help: "With --all or -l, include all namespaces.")
     var allNamespaces = false
 
     @OptionGroup var namespace: NamespaceOptions
 
+    @OptionGroup var labels: SelectorOption
+
     func validate() throws {
-        guard words.isEmpty == all else { throw ValidationError("expected either NAME or --all") }
-        guard all || !allNamespaces else {
-            throw ValidationError("--all-namespaces requires --all; select one namespace with -n")
+        let ways = [!words.isEmpty, all, labels.text != nil].filter { $0 }
+        guard ways.count == 1 else {
+            throw ValidationError("expected either NAME, --all or --selector")
+        }
+        guard words.isEmpty || !allNamespaces else {
+            throw ValidationError(
+                "--all-namespaces requires --all or --selector; select one namespace with -n"
+            )
+        }
+        // An unset shell variable must not select every cluster.
+        if try labels.selector?.isEmpty == true {
+            throw ValidationError("--selector is empty; use --all to select all clusters")
         }
     }
 
@@ -41,20 +52,21 @@ struct ClusterSelection: ParsableArguments {
         in directory: StateDirectory,
         _ body: (ClusterName) async throws -> Void
     ) async throws {
-        guard all else {
+        guard words.isEmpty else {
             let name = namespace.name(try ResourceKind.name(in: words))
             return try await body(try directory.resource(name).name)
         }
         var worst: CommandFailure?
         var failed = 0
-        let names = try created(in: directory)
-        if names.isEmpty {
-            let place = allNamespaces ? "" : "namespace \(namespace.namespace) of "
-            Terminal.standardError.write("No clusters in \(place)\(directory.root)\n")
+        let filter = try ResourceFilter(namespace, allNamespaces: allNamespaces, labels)
+        // A cluster whose labels cannot be read stays in the list, and fails below.
+        let names = try created(in: directory).filter { name in
+            (try? filter.includes(name, in: directory)) ?? true
         }
+        if names.isEmpty { filter.reportNone("clusters", in: directory) }
         for name in names {
             do {
-                try await body(name)
+                if try filter.includes(name, in: directory) { try await body(name) }
             } catch {
                 let failure =
                     (error as? OperatorError).map { CommandFailure($0) }

@@ -2,7 +2,7 @@ import ClusterAPI
 import Operator
 
 /// A kind of resource that `get` lists from the state directory.
-protocol ListedResource: Resource, Printable {
+protocol ListedResource: Printable, Equatable {
     /// All of them, in the order of their names. What cannot be read is told, and hides no other.
     static func all(
         in directory: StateDirectory,
@@ -10,15 +10,47 @@ protocol ListedResource: Resource, Printable {
         telling trouble: (ClusterName, OperatorError) -> Void
     ) throws(OperatorError) -> [Self]
 
-    /// One, or why it is not there, with the names that are near.
+    /// The resources that a name selects. Throws, with a suggestion, if the name is unknown.
     static func find(
         _ name: ClusterName,
         in directory: StateDirectory,
         _ presence: OperatorPresence
-    ) throws -> Self
+    ) throws -> [Self]
+
+    var identity: ClusterName { get }
+    var labels: [String: String] { get }
+
+    func isSelected(by name: ClusterName) -> Bool
 
     /// How it is shown a last time when it is gone.
     var deleted: Self { get }
+}
+
+extension ListedResource {
+    static func list(
+        _ filter: ResourceFilter,
+        in directory: StateDirectory,
+        _ presence: OperatorPresence
+    ) throws -> [Self] {
+        guard filter.names.isEmpty else {
+            return try filter.names.flatMap { try find($0, in: directory, presence) }
+        }
+        let found = try all(in: directory, presence) { CommandFailure($1).tell(about: $0) }
+        return found.filter { $0.matches(filter) }
+    }
+
+    func matches(_ filter: ResourceFilter) -> Bool {
+        guard filter.matches(namespace: namespace, labels: labels) else { return false }
+        return filter.names.isEmpty || filter.names.contains { isSelected(by: $0) }
+    }
+}
+
+extension ListedResource where Self: Resource {
+    var identity: ClusterName { metadata.clusterName }
+
+    var labels: [String: String] { metadata.labels }
+
+    func isSelected(by name: ClusterName) -> Bool { name == identity }
 }
 
 extension EtcdCluster: ListedResource {
@@ -34,8 +66,8 @@ extension EtcdCluster: ListedResource {
         _ name: ClusterName,
         in directory: StateDirectory,
         _ presence: OperatorPresence
-    ) throws -> EtcdCluster {
-        try directory.resource(name, presence)
+    ) throws -> [EtcdCluster] {
+        [try directory.resource(name, presence)]
     }
 
     var deleted: EtcdCluster {
@@ -69,9 +101,9 @@ extension EtcdBackup: ListedResource {
         _ name: ClusterName,
         in directory: StateDirectory,
         _ presence: OperatorPresence
-    ) throws -> EtcdBackup {
+    ) throws -> [EtcdBackup] {
         let all = try all(in: directory, presence) { CommandFailure($1).tell(about: $0) }
-        if let found = all.first(where: { $0.metadata.clusterName == name }) { return found }
+        if let found = all.first(where: { $0.metadata.clusterName == name }) { return [found] }
         let near = Suggestion.nearest(to: name.name, among: all.map(\.metadata.name))
         throw CommandFailure(
             .notFound,

@@ -2,7 +2,8 @@ import ArgumentParser
 import ClusterAPI
 import Operator
 
-/// Whose logs are meant: `CLUSTER`, `MEMBER`, `CLUSTER/MEMBER` or `etcdcluster/CLUSTER`.
+/// Whose logs are meant: `CLUSTER`, `MEMBER`, `CLUSTER/MEMBER`, `member/MEMBER` or
+/// `etcdcluster/CLUSTER`.
 struct LogSelection {
     let cluster: ClusterName
     /// Nil for all members.
@@ -12,6 +13,26 @@ struct LogSelection {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 2, !parts.contains("") else {
             throw CommandFailure(.usage, "expected CLUSTER, MEMBER or CLUSTER/MEMBER, not \(text)")
+        }
+        // An existing cluster may be named `member`.
+        if parts.count == 2, ListedKind(parts[0]) == .members,
+            try !directory.clusters().contains(namespace.name(parts[0]))
+        {
+            let name = namespace.name(parts[1])
+            let siblings = try directory.clusters().filter { $0.namespace == name.namespace }
+            let owner = try siblings.first { sibling in
+                try LogSelection.members(of: sibling, in: directory).contains(name.name)
+            }
+            guard let owner else {
+                throw CommandFailure(
+                    .notFound,
+                    "member \(name.name) not found in namespace \(name.namespace)",
+                    remedy: "run `etcd-operator get members` to list members"
+                )
+            }
+            cluster = owner
+            member = name.name
+            return
         }
         if parts.count == 2 {
             let isKind = ResourceKind(parts[0]) == .etcdCluster

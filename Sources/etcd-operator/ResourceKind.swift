@@ -1,8 +1,8 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
 
-/// A kind of resource as users name it: `etcdclusters`, `etcdcluster` or `ec`.
+/// A kind of resource as users name it: `etcdclusters`, `etcdcluster` or `ec`, optionally followed
+/// by the API group, as in `etcdclusters.etcd-operator.dev`.
 enum ResourceKind: CaseIterable, ExpressibleByArgument {
     case etcdCluster
     case etcdBackup
@@ -15,8 +15,12 @@ enum ResourceKind: CaseIterable, ExpressibleByArgument {
     }
 
     init?(_ name: String) {
-        guard
-            let kind = ResourceKind.allCases.first(where: { $0.names.contains(name.lowercased()) })
+        let lowered = name.lowercased()
+        let bare = String(lowered.prefix { $0 != "." })
+        let group = EtcdCluster.group
+        let spellings = [bare, "\(bare).\(group)", "\(bare).\(EtcdCluster.version).\(group)"]
+        guard spellings.contains(lowered),
+            let kind = ResourceKind.allCases.first(where: { $0.names.contains(bare) })
         else { return nil }
         self = kind
     }
@@ -57,45 +61,4 @@ enum ResourceKind: CaseIterable, ExpressibleByArgument {
 
 extension Resource {
     fileprivate static var names: [String] { [plural, singular] + shortNames }
-}
-
-/// The resources a command is about: `etcdcluster NAME`, `etcdcluster/NAME`, only a kind, or only
-/// the name of a cluster.
-struct ResourceArguments: ParsableArguments {
-    @Argument(help: "etcdclusters (ec), etcdbackups (eb), KIND/NAME, or a cluster name.")
-    var kind = "etcdclusters"
-
-    @Argument(help: "The resource name. Default: all of that kind.", completion: .clusterNames)
-    var name: String?
-
-    /// One word that is no kind.
-    private var isBareName: Bool {
-        name == nil && !kind.contains("/") && !kind.isEmpty && ResourceKind(kind) == nil
-    }
-
-    /// Throws for what makes no sense. Not while the arguments are read: the value of a mistyped
-    /// option would be blamed instead of that.
-    func check(in directory: StateDirectory, _ namespace: NamespaceOptions) throws {
-        let isCluster =
-            isBareName && (try? directory.cluster(namespace.name(kind)).resource()) != nil
-        if isCluster { return }
-        let parts = kind.split(separator: "/", omittingEmptySubsequences: false)
-        let isMistyped = Suggestion.nearest(to: kind, among: ResourceKind.allValueStrings) != nil
-        if isBareName, !isMistyped { return }
-        _ = try ResourceKind(checking: String(parts[0]))
-        guard parts.count <= 2, parts.count == 1 || name == nil, parts.last != "" else {
-            throw ValidationError("expected etcdcluster NAME or etcdcluster/NAME")
-        }
-    }
-
-    /// The name, however it was written; nil for all of the kind.
-    var wanted: String? {
-        if isBareName { return kind }
-        return name ?? kind.split(separator: "/").dropFirst().first.map(String.init)
-    }
-
-    /// What `check` has found to be one.
-    var wantedKind: ResourceKind {
-        ResourceKind(String(kind.prefix { $0 != "/" })) ?? .etcdCluster
-    }
 }

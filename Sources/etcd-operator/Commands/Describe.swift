@@ -24,35 +24,36 @@ struct Describe: ParsableCommand {
 
     @OptionGroup var resource: ResourceArguments
     @OptionGroup var namespace: NamespaceOptions
+    @OptionGroup var labels: SelectorOption
     @OptionGroup var state: StateOptions
 
-    private func checkKind() throws {
-        guard resource.wantedKind != .etcdCluster else { return }
+    @Flag(name: [.customShort("A"), .long], help: "Describe clusters in all namespaces.")
+    var allNamespaces = false
+
+    private func names(in directory: StateDirectory) throws -> [String] {
+        let queries = try resource.queries(in: directory, namespace, allNamespaces: allNamespaces)
+        if resource.words == ["all"] || queries.allSatisfy({ $0.kind == .clusters }) {
+            return queries[0].names
+        }
         throw ValidationError(
             "describe supports only clusters; for a backup, use `etcd-operator backup "
-                + "describe CLUSTER NAME` or `etcd-operator get etcdbackup NAME -o yaml`"
+                + "describe CLUSTER NAME`; for other kinds, `etcd-operator get KIND NAME -o yaml`"
         )
     }
 
     func run() throws {
         let directory = try state.open()
-        try resource.check(in: directory, namespace)
-        try checkKind()
+        let wanted = try names(in: directory)
+        let filter = try ResourceFilter(
+            names: wanted,
+            namespace,
+            allNamespaces: allNamespaces,
+            labels
+        )
         let watcher = OperatorPresence(directory, asking: true)
-        let clusters =
-            if let wanted = resource.wanted {
-                [try directory.resource(namespace.name(wanted), watcher)]
-            } else {
-                try directory.resources(watcher).filter {
-                    $0.metadata.namespace == namespace.namespace
-                }
-            }
+        let clusters = try EtcdCluster.list(filter, in: directory, watcher)
         defer { watcher.warn(directory) }
-        if clusters.isEmpty {
-            let place = "namespace \(namespace.namespace) of \(directory.root)"
-            Terminal.standardError.write("No clusters in \(place)\n")
-            return
-        }
+        if clusters.isEmpty { return filter.reportNone("clusters", in: directory) }
         let width = Terminal.standardOutput.columns
         let descriptions = try clusters.map { cluster in
             let events = try directory.cluster(cluster.name).events()

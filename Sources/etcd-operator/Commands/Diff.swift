@@ -12,9 +12,15 @@ struct Diff: ParsableCommand {
             configuration. Prints no table if there are no differences. Does not need a running \
             operator. Use `plan` to see what the operator will do next.
 
+            With --filename, lists the fields in which the files differ from the accepted specs \
+            instead, and, like `kubectl diff`, exits with 1 if there are any.
+
             EXAMPLES
               # Compare a cluster with its spec
               etcd-operator diff quickstart
+
+              # Compare an edited spec file with the accepted spec
+              etcd-operator diff -f edited.yaml
 
               # Check all clusters in a script
               etcd-operator diff -A --exit-code && echo "no differences"
@@ -22,6 +28,8 @@ struct Diff: ParsableCommand {
     )
 
     @OptionGroup var scope: ClusterScope
+    @OptionGroup var labels: SelectorOption
+    @OptionGroup var files: FileOptions
     @OptionGroup var output: OutputOptions
 
     @Flag(help: "Exit with 1 if there are differences.")
@@ -31,24 +39,64 @@ struct Diff: ParsableCommand {
 
     func run() throws {
         let directory = try state.open()
+        let filter = try scope.filter(labels)
+        guard files.filename.isEmpty else { return try compareFiles(filter, in: directory) }
         let presence = OperatorPresence(directory, asking: true)
         let names =
             try scope.one.map { [try directory.resource($0, presence).name] }
-            ?? directory.clusters().filter(scope.contains)
+            ?? filter.clusters(in: directory)
         var rows = try names.flatMap { name in
             try directory.cluster(name).discrepancies(presence).map { DiscrepancyRow(name, $0) }
         }
         for rejection in presence.rejections {
-            guard try scope.includes(fileOf: rejection.cluster) else { continue }
+            guard try filter.includes(rejection.cluster, in: directory) else { continue }
             let row = DiscrepancyRow(rejection)
             if !rows.contains(where: { $0.repeats(row) }) { rows.append(row) }
         }
         if output.format.isTable { Terminal.standardError.write(presence.note(directory)) }
+        try show(rows, failing: exitCode)
+    }
+
+    private func compareFiles(_ filter: ResourceFilter, in directory: StateDirectory) throws {
+        // The files name their own namespaces, so the default one does not narrow the selection.
+        let isDefault = scope.namespace.namespace == ClusterName.defaultNamespace
+        let isNarrowed = !isDefault || !filter.names.isEmpty
+        var rows: [DiscrepancyRow] = []
+        var isDeclared = false
+        for file in try files.validSpecs() {
+            for cluster in file.clusters where !isNarrowed || filter.mayInclude(cluster.name) {
+                guard filter.selector?.matches(cluster.labels) ?? true else { continue }
+                isDeclared = true
+                guard let record = try directory.cluster(cluster.name).record() else {
+                    rows.append(DiscrepancyRow(cluster.name, "cluster", "present", found: "absent"))
+                    continue
+                }
+                let wanted = file.cluster(for: record) ?? cluster
+                for change in SpecDifference.between(record.accepted, wanted, of: record) {
+                    rows.append(
+                        DiscrepancyRow(
+                            cluster.name,
+                            change.path,
+                            change.wanted,
+                            found: change.applied
+                        )
+                    )
+                }
+            }
+        }
+        guard isDeclared else {
+            let paths = files.filename.joined(separator: ", ")
+            throw CommandFailure(.notFound, "no matching cluster is declared in \(paths)")
+        }
+        try show(rows, failing: true)
+    }
+
+    private func show(_ rows: [DiscrepancyRow], failing: Bool) throws {
         if rows.isEmpty, output.format.isTable { return }
         Terminal.standardOutput.write(
-            output.format.text(of: rows, asList: true, namespaces: scope.allNamespaces)
+            output.text(of: rows, asList: true, namespaces: scope.allNamespaces)
         )
-        if exitCode, !rows.isEmpty { throw ExitCode(CommandFailure.Code.failed.rawValue) }
+        if failing, !rows.isEmpty { throw ExitCode(CommandFailure.Code.failed.rawValue) }
     }
 }
 
@@ -84,6 +132,15 @@ private struct DiscrepancyRow: Printable, Codable {
         what = discrepancy.what
         wanted = discrepancy.wanted
         found = discrepancy.found
+    }
+
+    init(_ name: ClusterName, _ what: String, _ wanted: String, found: String) {
+        cluster = name.name
+        namespace = name.namespace
+        subject = name.name
+        self.what = what
+        self.wanted = wanted
+        self.found = found
     }
 
     init(_ rejection: SpecRejection) {

@@ -31,6 +31,7 @@ struct Events: AsyncParsableCommand {
     )
     var types = EventTypes.all
 
+    @OptionGroup var labels: SelectorOption
     @OptionGroup var since: SinceOption
     @OptionGroup var watching: WatchOptions
     @OptionGroup var output: OutputOptions
@@ -38,34 +39,52 @@ struct Events: AsyncParsableCommand {
 
     func run() async throws {
         let directory = try state.open()
-        let start = try since.start
-        if let name = try scope.one { _ = try directory.resource(name) }
-        guard !watching.watch else { return try await watch(directory, from: start) }
-        var all = try names(in: directory).flatMap { try directory.cluster($0).events() }
-        all += try inScope(directory.specEvents())
-        let events = sorted(all).filter { isWanted($0, start) }
+        let filter = try scope.filter(labels)
+        let listing = EventListing(
+            directory: directory,
+            filter: filter,
+            types: types,
+            start: try since.start
+        )
+        guard !watching.watch else { return try await listing.watch(output) }
+        let events = try listing.events()
         let warnings = OperatorPresence(directory, asking: true).warnings
         defer { Terminal.standardError.write(warnings.joined()) }
         if events.isEmpty, output.format.isTable {
             Terminal.standardError.write("No matching events in \(directory.root)\n")
             return
         }
-        Terminal.standardOutput.write(output.format.text(of: events, asList: true))
+        Terminal.standardOutput.write(output.text(of: events, asList: true))
+    }
+}
+
+/// The events of the selected clusters, for `events` and `get events`.
+struct EventListing {
+    let directory: StateDirectory
+    let filter: ResourceFilter
+    var types = EventTypes.all
+    var start: Timestamp?
+
+    func events() throws -> [Event] {
+        for name in filter.names { _ = try directory.resource(name) }
+        var all = try filter.clusters(in: directory).flatMap { try directory.cluster($0).events() }
+        all += try inScope(directory.specEvents())
+        return sorted(all).filter { isWanted($0) }
     }
 
-    private func watch(_ directory: StateDirectory, from start: Timestamp?) async throws {
+    func watch(_ output: OutputOptions, onlyNew: Bool = false) async throws {
+        for name in filter.names { _ = try directory.resource(name) }
         let changes = try StateWatch()
         var followers: [ClusterName: LineFollower<Event>] = [:]
         var specEvents = directory.followSpecEvents()
-        var stream = PrintStream<Event>(output.format)
+        var stream = PrintStream<Event>(output.format, noHeaders: output.noHeaders)
         var presence = PresenceNote()
         var isFirst = true
         try await untilInterrupted(changes) {
-            // What cannot be named was refused before.
-            changes.add(try directory.watchedFolders { (try? scope.contains($0)) ?? false })
+            changes.add(try directory.watchedFolders { filter.mayInclude($0) })
             let unscoped = try specEvents.next()
             var new = try inScope(unscoped)
-            let names = try names(in: directory)
+            let names = try filter.clusters(in: directory)
             for name in names {
                 var follower = followers[name] ?? directory.cluster(name).followEvents()
                 let events = try follower.next()
@@ -74,14 +93,15 @@ struct Events: AsyncParsableCommand {
             }
             // One that is made anew begins anew.
             followers = followers.filter { names.contains($0.key) }
+            if isFirst, onlyNew { new = [] }
             isFirst = false
             if output.format.isTable { presence.tell(directory) }
-            let text = stream.text(of: sorted(new).filter { isWanted($0, start) })
+            let text = stream.text(of: sorted(new).filter { isWanted($0) })
             return Terminal.standardOutput.write(text)
         }
     }
 
-    private func isWanted(_ event: Event, _ start: Timestamp?) -> Bool {
+    private func isWanted(_ event: Event) -> Bool {
         types.kinds.contains(event.type) && start.map { event.time >= $0 } ?? true
     }
 
@@ -89,12 +109,8 @@ struct Events: AsyncParsableCommand {
         try specEvents.filter { event in
             let parts = event.cluster.split(separator: "/").map { String($0) }
             let name = parts.count == 2 ? ClusterName(namespace: parts[0], name: parts[1]) : nil
-            return try scope.includes(fileOf: name)
+            return try filter.includes(name, in: directory)
         }
-    }
-
-    private func names(in directory: StateDirectory) throws -> [ClusterName] {
-        try directory.clusters().filter { try scope.contains($0) }
     }
 
     /// By time; those of the same moment stay in the order of their file.

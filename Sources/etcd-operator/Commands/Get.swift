@@ -4,11 +4,19 @@ import Operator
 
 struct Get: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "List EtcdCluster or EtcdBackup resources.",
+        abstract: "List clusters, members, backups or events.",
         discussion: """
-            Reads the state directory, so it does not need a running operator. `get etcdbackups` \
-            lists only the EtcdBackup resources declared in spec files; `etcd-operator backup \
-            list` lists all backups in the backup store.
+            Reads the state directory, so it does not need a running operator. Separate several \
+            kinds with commas.
+
+              etcdclusters (ec)  clusters
+              etcdbackups (eb)   the EtcdBackup resources declared in spec files
+              all                both of the above
+              members            the members of clusters
+              backups            the full backups in the clusters' backup stores
+              events (ev)        the events of clusters
+
+            Members, backups and events are also selected by their cluster's name or labels.
 
             Warnings about rejected spec files and stale statuses go to standard error.
 
@@ -23,6 +31,9 @@ struct Get: AsyncParsableCommand {
               # List all clusters, with more columns
               etcd-operator get etcdclusters -A -o wide
 
+              # List the members of the clusters that have a label
+              etcd-operator get members -l tier=gold
+
               # Print one cluster as YAML
               etcd-operator get ec quickstart -o yaml
 
@@ -32,6 +43,7 @@ struct Get: AsyncParsableCommand {
     )
 
     @OptionGroup var resource: ResourceArguments
+    @OptionGroup var labels: SelectorOption
     @OptionGroup var output: OutputOptions
     @OptionGroup var namespace: NamespaceOptions
     @OptionGroup var state: StateOptions
@@ -44,62 +56,89 @@ struct Get: AsyncParsableCommand {
     @Flag(help: "Like --watch, but do not print the current state first.")
     var watchOnly = false
 
-    func validate() throws {
-        if allNamespaces, resource.wanted != nil {
-            throw ValidationError("--all-namespaces cannot be used with a name; use -n instead")
-        }
-    }
-
     func run() async throws {
-        try resource.check(in: state.open(), namespace)
-        switch resource.wantedKind {
-        case .etcdCluster: try await show(EtcdCluster.self)
-        case .etcdBackup: try await show(EtcdBackup.self)
+        let directory = try state.open()
+        let queries = try resource.queries(in: directory, namespace, allNamespaces: allNamespaces)
+        guard watching.watch || watchOnly else { return try show(queries, directory) }
+        guard queries.count == 1 else {
+            throw ValidationError("--watch supports one kind at a time")
+        }
+        let filter = try makeFilter(queries[0])
+        switch queries[0].kind {
+        case .clusters: try await watch(EtcdCluster.self, queries[0], directory)
+        case .etcdBackups: try await watch(EtcdBackup.self, queries[0], directory)
+        case .members: try await watch(MemberRow.self, queries[0], directory)
+        case .events:
+            let listing = EventListing(directory: directory, filter: filter)
+            try await listing.watch(output, onlyNew: watchOnly)
+        case .backups:
+            throw ValidationError("backup stores cannot be watched; use `get events --watch`")
         }
     }
 
-    private func show<Kind: ListedResource>(_ kind: Kind.Type) async throws {
-        let directory = try state.open()
-        if watching.watch || watchOnly { return try await watch(kind, directory) }
+    private func makeFilter(_ query: ResourceQuery) throws -> ResourceFilter {
+        try ResourceFilter(names: query.names, namespace, allNamespaces: allNamespaces, labels)
+    }
+
+    private func show(_ queries: [ResourceQuery], _ directory: StateDirectory) throws {
         let presence = OperatorPresence(directory, asking: true)
-        if let name = resource.wanted {
-            let found = try Kind.find(namespace.name(name), in: directory, presence)
-            Terminal.standardOutput.write(output.format.text(of: [found], asList: false))
-            presence.warn(directory)
-            return
+        var listing = Listing(output: output, hasSeveralKinds: queries.count > 1)
+        var isComplete = true
+        for query in queries {
+            let filter = try makeFilter(query)
+            switch query.kind {
+            case .clusters:
+                listing.add(try EtcdCluster.list(filter, in: directory, presence), allNamespaces)
+            case .etcdBackups:
+                listing.add(try EtcdBackup.list(filter, in: directory, presence), allNamespaces)
+            case .members:
+                listing.add(try MemberRow.list(filter, in: directory, presence), allNamespaces)
+            case .backups:
+                let stored = try BackupRow.list(filter, in: directory, presence)
+                listing.add(stored.rows, allNamespaces)
+                isComplete = isComplete && stored.isComplete
+            case .events:
+                // The CLUSTER column already includes the namespace.
+                listing.add(try EventListing(directory: directory, filter: filter).events(), false)
+            }
         }
-        let found = try Kind.all(in: directory, presence) { name, error in
-            CommandFailure(error).tell(about: name)
-        }.filter(isWanted)
-        if found.isEmpty, output.format.isTable {
-            tellNone(kind, in: directory)
+        if listing.isEmpty, output.format.isTable {
+            let noun = queries.count == 1 ? queries[0].kind.noun : "resources"
+            if isComplete { try makeFilter(queries[0]).reportNone(noun, in: directory) }
             Terminal.standardError.write(presence.warnings.joined())
-            return
+        } else {
+            Terminal.standardOutput.write(listing.text(names: queries.flatMap(\.names)))
+            presence.warn(directory)
         }
-        let text = output.format.text(of: found, asList: true, namespaces: allNamespaces)
-        Terminal.standardOutput.write(text)
-        presence.warn(directory)
+        guard isComplete else {
+            throw CommandFailure(.failed, "cannot list every backup store; see the errors above")
+        }
     }
 
     private func watch<Kind: ListedResource>(
         _ kind: Kind.Type,
+        _ query: ResourceQuery,
         _ directory: StateDirectory
     ) async throws {
-        if let name = resource.wanted {
-            let presence = OperatorPresence(directory, asking: true)
-            _ = try Kind.find(namespace.name(name), in: directory, presence)
+        let filter = try makeFilter(query)
+        for name in filter.names {
+            _ = try Kind.find(name, in: directory, OperatorPresence(directory, asking: true))
         }
         let changes = try StateWatch()
         var news = News<Kind>(output.format)
-        var stream = PrintStream<Kind>(output.format, namespaces: allNamespaces)
+        var stream = PrintStream<Kind>(
+            output.format,
+            namespaces: allNamespaces,
+            noHeaders: output.noHeaders
+        )
         var note = PresenceNote()
         var troubles: Set<String> = []
         var isFirst = true
         try await untilInterrupted(changes) {
-            // Of a backup nobody knows here which cluster it is of.
+            // The name of a backup or member does not identify its cluster.
             changes.add(
                 try directory.watchedFolders { name in
-                    kind == EtcdCluster.self ? isWanted(name) : true
+                    query.kind != .clusters || filter.mayInclude(name)
                 }
             )
             let presence = OperatorPresence(directory, asking: true)
@@ -107,8 +146,10 @@ struct Get: AsyncParsableCommand {
                 // As long as it lasts, once is enough.
                 let failure = CommandFailure(error)
                 if troubles.insert("\(name): \(failure)").inserted { failure.tell(about: name) }
-            }.filter(isWanted)
-            if output.format.isTable, isFirst, found.isEmpty { tellNone(kind, in: directory) }
+            }.filter { $0.matches(filter) }
+            if output.format.isTable, isFirst, found.isEmpty {
+                filter.reportNone(query.kind.noun, in: directory)
+            }
             note.tell(presence, directory)
             let changed = news.take(found)
             defer { isFirst = false }
@@ -116,22 +157,41 @@ struct Get: AsyncParsableCommand {
             return Terminal.standardOutput.write(stream.text(of: changed))
         }
     }
+}
 
-    private func isWanted(_ resource: some Resource) -> Bool {
-        isWanted(resource.metadata.clusterName)
+/// The output of `get`: a table for each kind, or one document for all kinds.
+private struct Listing {
+    let output: OutputOptions
+    let hasSeveralKinds: Bool
+    var sections: [String] = []
+    var references: [String] = []
+    var trees: [FieldTree] = []
+
+    var isEmpty: Bool { references.isEmpty }
+
+    private var isDocument: Bool { output.format == .json || output.format == .yaml }
+
+    mutating func add<Item: Printable>(_ items: [Item], _ namespaces: Bool) {
+        references += items.map { $0.reference }
+        if isDocument {
+            trees += items.map { $0.tree }
+        } else if hasSeveralKinds, !items.isEmpty {
+            let rows = items.map { KindPrefixed(item: $0) }
+            sections.append(output.text(of: rows, asList: true, namespaces: namespaces))
+        } else if !items.isEmpty {
+            sections.append(output.text(of: items, asList: true, namespaces: namespaces))
+        }
     }
 
-    private func isWanted(_ name: ClusterName) -> Bool {
-        guard allNamespaces || name.namespace == namespace.namespace else { return false }
-        return resource.wanted.map { $0 == name.name } ?? true
-    }
-
-    private func tellNone<Kind: ListedResource>(_ kind: Kind.Type, in directory: StateDirectory) {
-        let place = allNamespaces ? "" : "namespace \(namespace.namespace) of "
-        let what = kind == EtcdCluster.self ? "No clusters" : "No EtcdBackup resources"
-        let others = (try? directory.clusters())?.count ?? 0
-        let hint = allNamespaces || others == 0 ? "" : "; use -A to list all namespaces"
-        Terminal.standardError.write("\(what) in \(place)\(directory.root)\(hint)\n")
+    /// A single resource that was asked for by its own name is printed without a list around it.
+    func text(names: [String]) -> String {
+        guard isDocument else {
+            let isSpaced = output.format.isTable && !output.noHeaders
+            return sections.joined(separator: isSpaced ? "\n" : "")
+        }
+        let isOne = names.count == 1 && references.count == 1
+        let isNamed = isOne && references[0].hasSuffix("/\(names[0])")
+        return output.format.document(of: trees, asList: !isNamed)
     }
 }
 
@@ -147,14 +207,14 @@ private struct News<Kind: ListedResource> {
     /// Those that look otherwise than before, in order of their names, then those that are gone.
     mutating func take(_ found: [Kind]) -> [Kind] {
         let changed = found.filter { resource in
-            guard let old = shown[resource.metadata.clusterName] else { return true }
+            guard let old = shown[resource.identity] else { return true }
             guard format.isTable else { return old != resource }
             let isWide = format == .wide
             return old.cells(wide: isWide) != resource.cells(wide: isWide)
         }
-        let names = Set(found.map(\.metadata.clusterName))
+        let names = Set(found.map(\.identity))
         let gone = shown.keys.filter { !names.contains($0) }.sorted().compactMap { shown[$0] }
-        shown = Dictionary(uniqueKeysWithValues: found.map { ($0.metadata.clusterName, $0) })
+        shown = Dictionary(found.map { ($0.identity, $0) }) { first, _ in first }
         return changed + gone.map(\.deleted)
     }
 }

@@ -53,11 +53,11 @@ struct Journal: AsyncParsableCommand {
                 Terminal.standardError.write("No journal entries for \(name.argument)\n")
                 return
             }
-            Terminal.standardOutput.write(output.format.text(of: lines, asList: true))
+            Terminal.standardOutput.write(output.text(of: lines, asList: true))
             return
         }
         let changes = try StateWatch()
-        var stream = PrintStream<JournalLine>(output.format)
+        var stream = PrintStream<JournalLine>(output.format, noHeaders: output.noHeaders)
         var presence = PresenceNote()
         try await untilInterrupted(changes) {
             changes.add(try directory.watchedFolders { $0 == name })

@@ -29,10 +29,10 @@ struct Logs: AsyncParsableCommand {
     )
 
     @Argument(
-        help: "MEMBER, CLUSTER, CLUSTER/MEMBER or etcdcluster/CLUSTER.",
+        help: "MEMBER, CLUSTER, CLUSTER/MEMBER, member/MEMBER or etcdcluster/CLUSTER.",
         completion: .memberNames
     )
-    var name: String
+    var name: String?
 
     @Flag(
         name: .shortAndLong,
@@ -60,10 +60,14 @@ struct Logs: AsyncParsableCommand {
     )
     var previous = false
 
+    @OptionGroup var labels: SelectorOption
     @OptionGroup var namespace: NamespaceOptions
     @OptionGroup var state: StateOptions
 
     func validate() throws {
+        if (name == nil) == (labels.text == nil) {
+            throw ValidationError("expected either a name or --selector")
+        }
         if let tail, tail < -1 {
             throw ValidationError("--tail: expected 0 or more, or -1 for all lines")
         }
@@ -74,7 +78,7 @@ struct Logs: AsyncParsableCommand {
 
     func run() async throws {
         let directory = try state.open()
-        let selection = try LogSelection(name, in: directory, namespace)
+        let selection = try LogSelection(target(in: directory), in: directory, namespace)
         let lines = tail == -1 ? nil : tail
         let cluster = directory.cluster(selection.cluster)
         let options = MemberLogs.Options(tail: lines, start: try since.start, isPrevious: previous)
@@ -100,6 +104,22 @@ struct Logs: AsyncParsableCommand {
             try logs.read(members, of: cluster)
             return try logs.write()
         }
+    }
+
+    /// The name, or the only cluster that matches the selector.
+    private func target(in directory: StateDirectory) throws -> String {
+        if let name { return name }
+        let names = try ResourceFilter(namespace, labels).clusters(in: directory).map(\.name)
+        if names.count == 1 { return "ec/\(names[0])" }
+        let place = "namespace \(namespace.namespace)"
+        if names.isEmpty {
+            throw CommandFailure(.notFound, "no cluster in \(place) matches the selector")
+        }
+        throw CommandFailure(
+            .usage,
+            "several clusters in \(place) match the selector",
+            remedy: "specify one of " + names.joined(separator: ", ")
+        )
     }
 
     /// A log that is not there is no empty one.

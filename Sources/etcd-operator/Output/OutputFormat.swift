@@ -19,6 +19,31 @@ struct OutputOptions: ParsableArguments {
         help: "Output format."
     )
     var format = OutputFormat.table
+
+    @Flag(help: "Do not print the header row of a table.")
+    var noHeaders = false
+
+    func text<Item: Printable>(of items: [Item], asList: Bool, namespaces: Bool = false) -> String {
+        let text = format.text(of: items, asList: asList, namespaces: namespaces)
+        return format.isTable && noHeaders ? String(text.drop { $0 != "\n" }.dropFirst()) : text
+    }
+}
+
+/// An item whose NAME column includes its kind, for output with several kinds.
+struct KindPrefixed<Item: Printable>: Printable {
+    let item: Item
+
+    static func headings(wide: Bool) -> [String] { Item.headings(wide: wide) }
+
+    func cells(wide: Bool) -> [String] {
+        var cells = item.cells(wide: wide)
+        if Item.headings(wide: wide).first == "NAME" { cells[0] = reference }
+        return cells
+    }
+
+    var namespace: String { item.namespace }
+    var reference: String { item.reference }
+    var tree: FieldTree { item.tree }
 }
 
 /// Something that `get` can print.
@@ -49,18 +74,22 @@ extension OutputFormat {
             }
             return table.text
         case .name: return items.map { $0.reference + "\n" }.joined()
-        case .json: return document(of: items, asList: asList).json + "\n"
-        case .yaml: return document(of: items, asList: asList).yaml
+        case .json, .yaml: return document(of: items.map(\.tree), asList: asList)
         }
     }
 
-    private func document<Item: Printable>(of items: [Item], asList: Bool) -> FieldTree {
-        if !asList, let only = items.first { return only.tree }
-        return FieldTree(
+    /// YAML for `.yaml`, otherwise JSON.
+    func document(of trees: [FieldTree], asList: Bool) -> String {
+        let root = asList || trees.isEmpty ? list(of: trees) : trees[0]
+        return self == .yaml ? root.yaml : root.json + "\n"
+    }
+
+    private func list(of trees: [FieldTree]) -> FieldTree {
+        FieldTree(
             .map([
                 .init("apiVersion", FieldTree(.string("v1"))),
                 .init("kind", FieldTree(.string("List"))),
-                .init("items", FieldTree(.list(items.map(\.tree)))),
+                .init("items", FieldTree(.list(trees))),
             ])
         )
     }

@@ -7,12 +7,13 @@ struct PrintStream<Item: Printable> {
     private var isFirst = true
 
     /// - Parameter namespaces: A first column tells the namespaces.
-    init(_ format: OutputFormat, namespaces: Bool = false) {
+    init(_ format: OutputFormat, namespaces: Bool = false, noHeaders: Bool = false) {
         self.format = format
         self.namespaces = namespaces
         table = Table(
             (namespaces ? ["NAMESPACE"] : []) + Item.headings(wide: format == .wide)
         )
+        if noHeaders { _ = table.take() }
     }
 
     /// The text that shows these items after those before; empty for none.
