@@ -180,7 +180,7 @@ struct BackupCreate: AsyncParsableCommand {
             let label = Terminal.standardError.paint("warning:", .yellow)
             Terminal.standardError.write("\(label) \(warning)\n")
         }
-        Terminal.standardOutput.write(output.format.text(of: [backup], asList: false))
+        Terminal.standardOutput.write(output.text(of: [backup], asList: false))
     }
 }
 
@@ -228,7 +228,7 @@ struct BackupList: ParsableCommand {
             )
             return
         }
-        Terminal.standardOutput.write(output.format.text(of: shown, asList: true))
+        Terminal.standardOutput.write(output.text(of: shown, asList: true))
         for backup in shown where output.format.isTable {
             guard let since = contents.deleted[backup.name] else { continue }
             let end = Timestamp(seconds: since.advanced(by: BackupSeries.grace).seconds)

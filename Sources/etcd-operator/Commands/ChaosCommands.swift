@@ -114,7 +114,7 @@ struct ChaosRun: AsyncParsableCommand {
             reports.append(ChaosResult(cluster: name, report: report))
             if report.healed == nil { break }
         }
-        Terminal.standardOutput.write(output.format.text(of: reports, asList: true))
+        Terminal.standardOutput.write(output.text(of: reports, asList: true))
         guard reports.allSatisfy({ $0.report.healed != nil }) else {
             throw CommandFailure(
                 .failed,

@@ -32,7 +32,14 @@ struct Validate: AsyncParsableCommand {
     )
 
     @Argument(help: "Spec files, directories of *.yaml and *.yml files, or - for standard input.")
-    var paths: [String]
+    var paths: [String] = []
+
+    @OptionGroup var files: FileOptions
+
+    mutating func validate() throws {
+        paths += files.filename
+        if paths.isEmpty { throw ValidationError("expected a file, a directory or -") }
+    }
 
     @OptionGroup var state: StateOptions
 
