@@ -4,8 +4,12 @@ package import ClusterAPI
 package struct OperatorReport: Hashable, Sendable, Codable {
     package let unsaved: [UnsavedStatus]
     package let rejections: [SpecRejection]
+    /// Nil from an operator of an earlier release.
+    package let specs: WatchedSpecs?
 
-    package init(unsaved: [UnsavedStatus], rejections: [SpecRejection]) {
+    package init(unsaved: [UnsavedStatus], rejections: [SpecRejection], specs: WatchedSpecs? = nil)
+    {
+        self.specs = specs
         self.unsaved = unsaved
         self.rejections = rejections
     }
@@ -18,6 +22,23 @@ package struct OperatorReport: Hashable, Sendable, Codable {
         updated.status = newer.status
         return updated
     }
+}
+
+/// Where a running operator reads specs, and the clusters that it has found there.
+package struct WatchedSpecs: Hashable, Sendable, Codable {
+    /// Files and directories, absolute.
+    package let paths: [String]
+    /// `namespace/name`.
+    private let declared: [String]
+
+    init(paths: [String], catalog: SpecCatalog) {
+        let missing = Set(catalog.missingNames)
+        let names = catalog.clusters.map { $0.cluster.name }
+        self.paths = paths
+        declared = names.filter { !missing.contains($0) }.map { $0.description }
+    }
+
+    package func declares(_ name: ClusterName) -> Bool { declared.contains(name.description) }
 }
 
 /// A cluster's latest status, which could not be written to `status.json`.

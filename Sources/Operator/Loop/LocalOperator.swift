@@ -205,9 +205,11 @@ package final class LocalOperator: Sendable {
     private func currentReport() -> OperatorReport {
         let all = workers.withLock { Array($0.values) }.sorted { $0.name < $1.name }
         let refused = all.compactMap { $0.rejection }
+        let catalog = specs.current
         return OperatorReport(
             unsaved: all.compactMap { $0.unsavedStatus },
-            rejections: specs.current.rejections + refused
+            rejections: catalog.rejections + refused,
+            specs: WatchedSpecs(paths: configuration.specPaths.map(absolutePath), catalog: catalog)
         )
     }
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Operator
+import Planning
 
 struct Delete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -13,6 +14,11 @@ struct Delete: AsyncParsableCommand {
             deleted, because the operator would recreate it empty. Only a running operator can \
             check this; if no spec files are left, start `etcd-operator run` without arguments.
 
+            With -f, removes the manifests' objects from the operator's spec files, then deletes \
+            the clusters. A file with no other documents is removed, even the one given to -f. \
+            Its previous version is saved in replaced-specs/ in the state directory. Backups stay \
+            in their store.
+
             If the deletion is recorded but cannot be carried out yet, the command says so and \
             exits with 4; the operator completes it later.
 
@@ -22,24 +28,103 @@ struct Delete: AsyncParsableCommand {
 
               # Delete a cluster in another namespace
               etcd-operator delete etcdcluster orders -n shop
+
+              # Undo `apply -f orders.yaml`
+              etcd-operator delete -f orders.yaml
             """
     )
 
     @Argument(help: clusterHelp, completion: .clusterNames)
-    var words: [String]
+    var words: [String] = []
 
-    @OptionGroup var namespace: NamespaceOptions
+    @Option(
+        name: [.customShort("f"), .customLong("filename")],
+        help: ArgumentHelp(
+            "A manifest, a directory of manifests, or - for standard input. Can be repeated.",
+            valueName: "path"
+        ),
+        completion: .file()
+    )
+    var paths: [String] = []
+
+    @Flag(help: "Succeed if an object does not exist.")
+    var ignoreNotFound = false
+
+    @Option(name: .shortAndLong, help: "The namespace to use. Default: the manifest's, or default.")
+    var namespace: String?
+
     @OptionGroup var state: StateOptions
 
     func validate() throws {
-        _ = try ResourceKind.name(in: words)
+        guard words.isEmpty != paths.isEmpty else {
+            throw ValidationError("expected either a cluster name or -f")
+        }
+        if paths.isEmpty { _ = try ResourceKind.name(in: words) }
     }
 
     func run() async throws {
+        guard paths.isEmpty else { return try await deleteManifests() }
         let directory = try state.open()
-        let name = namespace.name(try ResourceKind.name(in: words))
+        let name = ClusterName(
+            namespace: namespace ?? ClusterName.defaultNamespace,
+            name: try ResourceKind.name(in: words)
+        )
+        if ignoreNotFound, try directory.cluster(name).resource() == nil { return }
         _ = try directory.resource(name)
         try await ControlClient(directory, waiting: Terminal.tellWaiting).delete(name)
         print("\(name.argument) deleted; its data is in \(directory.root)/trash")
+    }
+
+    private func deleteManifests() async throws {
+        let objects = try Manifest.read(paths, namespace: namespace).map { $0.reference }
+        let directory = try state.open()
+        let existing = try removeDeclarations(of: objects, in: directory)
+        var failures = ObjectFailures()
+        for object in objects where existing.contains(object) || !ignoreNotFound {
+            do {
+                guard existing.contains(object) else {
+                    throw CommandFailure(.notFound, "\(object) not found in \(directory.root)")
+                }
+                if object.isCluster { try await deleteUndeclared(object.name, in: directory) }
+                print("\(object.qualifiedKind) \"\(object.name.name)\" deleted")
+            } catch {
+                failures.add(error, about: object.name)
+            }
+        }
+        try failures.check()
+    }
+
+    /// Returns the objects that existed. Edits no file if one of them cannot be deleted.
+    private func removeDeclarations(
+        of objects: [ObjectReference],
+        in directory: StateDirectory
+    ) throws -> Set<ObjectReference> {
+        let watched = try directory.requireReport().specs.paths
+        let lock = try SpecLock(directory)
+        defer { lock.release() }
+        var changes = SpecChanges(watching: watched, in: directory)
+        var existing = Set(objects.filter { changes.declares($0) })
+        for object in objects {
+            if object.isCluster, try directory.cluster(object.name).resource() != nil {
+                existing.insert(object)
+            }
+            try changes.remove(object)
+        }
+        try changes.commitAndReport()
+        return existing
+    }
+
+    private func deleteUndeclared(_ name: ClusterName, in directory: StateDirectory) async throws {
+        let cluster = directory.cluster(name)
+        let action = "notice the removal, so the cluster is not deleted yet"
+        try await directory.waitForOperator(to: action) { _, specs in
+            if specs.declares(name) { return false }
+            // A cluster that was never created disappears with its declaration.
+            if try cluster.record() != nil { return true }
+            return try cluster.resource() == nil
+        }
+        guard try cluster.record() != nil else { return }
+        try await ControlClient(directory, waiting: Terminal.tellWaiting).delete(name)
+        Terminal.standardError.write("note: the data of \(name) is in \(directory.root)/trash\n")
     }
 }
