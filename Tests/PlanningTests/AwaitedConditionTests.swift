@@ -1,0 +1,29 @@
+import ClusterAPI
+import Planning
+import Testing
+
+@Suite struct AwaitedConditionTests {
+    @Test(arguments: ["", "Redy", "Ready=", "Ready=yes", "Ready=True=True"])
+    func `an unknown condition or status is rejected`(text: String) {
+        #expect(AwaitedCondition(text) == nil)
+    }
+
+    @Test func `only a status of the accepted generation and incarnation counts`() throws {
+        let ready = try #require(AwaitedCondition("ready"))
+        let notReady = try #require(AwaitedCondition("Ready=false"))
+        var record = Orders.healthy().known
+        var observed = ClusterStatus(
+            observedGeneration: record.accepted.metadata.generation,
+            incarnation: record.incarnation
+        )
+        observed.set(.ready, .true, reason: "Ready", message: "", at: Timestamp(seconds: 0))
+        #expect(ready.isMet(by: observed, record))
+        #expect(!notReady.isMet(by: observed, record))
+
+        var rebuilt = observed
+        rebuilt.incarnation += 1
+        #expect(!ready.isMet(by: rebuilt, record))
+        record.accepted.metadata.generation += 1
+        #expect(!ready.isMet(by: observed, record))
+    }
+}
