@@ -43,7 +43,8 @@ struct EtcdOperator: AsyncParsableCommand {
             """,
         version: Version.current,
         subcommands: [
-            Run.self, Validate.self, Get.self, Describe.self, Plan.self, Diff.self, Events.self,
+            Run.self, Validate.self, Apply.self, Wait.self,
+            Get.self, Describe.self, Plan.self, Diff.self, Events.self,
             Journal.self, Logs.self, Metrics.self, Endpoints.self, Exec.self, Scale.self,
             RolloutCommands.self,
             Down.self, Up.self, Delete.self, BackupCommands.self, Restore.self,
