@@ -27,7 +27,8 @@ package struct SpecProblem: Error, Hashable, Sendable {
         var place = file ?? ""
         if let mark { place += (place.isEmpty ? "" : ":") + mark.description }
         let subject = path.isEmpty ? "" : "\(path): "
-        return (place.isEmpty ? "" : "\(place): ") + "\(severity.rawValue): \(subject)\(message)"
+        if !place.isEmpty { place += ": " }
+        return "\(place)\(severity.rawValue): \(subject)\(message)".escapingControls()
     }
 }
 

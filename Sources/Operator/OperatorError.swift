@@ -1,3 +1,5 @@
+import ClusterAPI
+
 /// Why the operator cannot do something: what happened, where, and what to do about it.
 package struct OperatorError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: String, Hashable, Sendable {
@@ -44,6 +46,6 @@ package struct OperatorError: Error, Hashable, Sendable, CustomStringConvertible
     package var description: String {
         var text = place.isEmpty ? what : "\(place): \(what)"
         if !remedy.isEmpty { text += "; \(remedy)" }
-        return text
+        return text.escapingControls()
     }
 }

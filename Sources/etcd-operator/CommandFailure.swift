@@ -16,9 +16,20 @@ struct CommandFailure: Error, CustomStringConvertible {
     let code: Code
     let description: String
 
+    init(_ code: Code, _ what: OutputText, remedy: String = "") {
+        self.init(code, lines: what.text, remedy: remedy)
+    }
+
+    /// Keeps the lines of `what`, such as an excerpt from a file. Disfavoured so that a literal is
+    /// taken as `OutputText`.
+    @_disfavoredOverload
     init(_ code: Code, _ what: String, remedy: String = "") {
+        self.init(code, lines: what, remedy: remedy)
+    }
+
+    private init(_ code: Code, lines: String, remedy: String) {
         self.code = code
-        description = remedy.isEmpty ? what : "\(what); \(remedy)"
+        description = remedy.isEmpty ? lines : "\(lines); \(remedy.escapingControls())"
     }
 
     init(_ error: OperatorError) {
@@ -39,7 +50,8 @@ extension CommandFailure {
     /// One of several failures of a command that goes on.
     func tell(about name: ClusterName) {
         let label = Terminal.standardError.paint("error:", .red)
-        Terminal.standardError.write("\(label) \(name): \(self)\n")
+        let lines: String = "\(label) \(name): \(self)\n"
+        Terminal.standardError.write(lines)
     }
 }
 
@@ -68,7 +80,8 @@ extension EtcdOperator {
 
     private static func leave(with failure: CommandFailure) -> Never {
         let label = Terminal.standardError.paint("error:", .red)
-        Terminal.standardError.write("\(label) \(failure)\n")
+        let lines: String = "\(label) \(failure)\n"
+        Terminal.standardError.write(lines)
         Glibc.exit(failure.code.rawValue)
     }
 }

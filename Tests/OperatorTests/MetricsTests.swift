@@ -71,6 +71,27 @@ import Testing
         #expect(lines == [#"etcd_operator_spec_file_rejected{file="/s/a\"b\\.yaml"} 1"#])
     }
 
+    @Test func `control characters in label values keep the exposition format valid`() {
+        var cluster = Self.cluster()
+        let member = MemberStatus(
+            name: "a\"\n",
+            id: nil,
+            since: Timestamp(seconds: 1),
+            slot: 0,
+            clientURL: "",
+            peerURL: ""
+        )
+        cluster.status?.members = [member]
+        let text = ClusterMetrics.text(
+            of: [cluster],
+            rejectedFiles: ["b\r\n\u{1B}"],
+            at: Timestamp(seconds: 100),
+            isManaged: true
+        )
+        #expect(text.contains(#"{file="b\\r\n\\u001b"} 1"#))
+        #expect(text.ranges(of: #",member="a\"\n"} 0"#).count == 2)
+    }
+
     @Test func `what nobody knows has no line`() {
         let bare = EtcdCluster(metadata: Metadata(name: "new"))
         let text = ClusterMetrics.text(of: [bare], at: Timestamp(seconds: 100), isManaged: true)

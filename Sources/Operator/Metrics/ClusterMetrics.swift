@@ -46,7 +46,7 @@ package enum ClusterMetrics {
         let families = all.map { metric in
             let name = "etcd_operator_\(metric.name)"
             let lines = clusters.flatMap { cluster in
-                // Names are DNS labels, and the words of other labels are ours: none has a quote.
+                // Namespaces and cluster names are DNS labels, so they need no escaping.
                 let owner =
                     "namespace=\"\(cluster.name.namespace)\",cluster=\"\(cluster.name.name)\""
                 guard let status = cluster.status else { return [String]() }
@@ -66,9 +66,11 @@ package enum ClusterMetrics {
         return "# HELP \(name) \(help)\n# TYPE \(name) gauge\n\(lines.joined())"
     }
 
+    /// The exposition format has escapes only for backslashes, quotes and line feeds, so other
+    /// control characters become visible text first.
     private static func escaped(_ label: String) -> String {
         var text = ""
-        for scalar in label.unicodeScalars {
+        for scalar in label.escapingControls(keepingLayout: true).unicodeScalars {
             switch scalar {
             case "\\": text += "\\\\"
             case "\"": text += "\\\""
@@ -109,12 +111,15 @@ package enum ClusterMetrics {
         Metric("member_healthy", "Whether the member is healthy (1) or not (0).") {
             $0.status.members.map { member in
                 let isHealthy = member.health == .healthy
-                return Sample(labels: ",member=\"\(member.name)\"", value: isHealthy ? 1 : 0)
+                return Sample(
+                    labels: ",member=\"\(escaped(member.name))\"",
+                    value: isHealthy ? 1 : 0
+                )
             }
         },
         Metric("member_restarts_total", "Number of times the member was restarted.") {
             $0.status.members.map {
-                Sample(labels: ",member=\"\($0.name)\"", value: Int64($0.restarts))
+                Sample(labels: ",member=\"\(escaped($0.name))\"", value: Int64($0.restarts))
             }
         },
         Metric("revision", "Latest revision of the key-value store.") { one($0.status.revision) },

@@ -57,7 +57,8 @@ struct ClusterDescription {
 
     private var warnings: String {
         guard let warnings = cluster.status?.warnings else { return "" }
-        return layout.section("Spec warnings", warnings.map { "\($0)\n" }.joined())
+        let lines = warnings.map { "\($0.escapingControls())\n" }
+        return layout.section("Spec warnings", lines.joined())
     }
 
     /// One paragraph for each, since all that is known of a member is wider than a screen.

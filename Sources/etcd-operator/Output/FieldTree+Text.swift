@@ -1,12 +1,14 @@
 import ClusterAPI
 import YAML
 
+// The emitters leave some control characters unescaped, but only inside double quotes, where an
+// escape keeps the value.
 extension FieldTree {
     /// The tree as JSON, in its own order.
-    var json: String { node.json }
+    var json: String { node.json.escapingControls(keepingLayout: true) }
 
     /// The tree as YAML, in its own order, with a newline at the end.
-    var yaml: String { Node.yaml([node]) }
+    var yaml: String { Node.yaml([node]).escapingControls(keepingLayout: true) }
 
     private var node: Node {
         switch value {

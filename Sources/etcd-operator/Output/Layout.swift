@@ -1,3 +1,5 @@
+import ClusterAPI
+
 /// How a description for people is laid out: values beside their names, tables below headings, and
 /// nothing wider than the screen if there is one.
 struct Layout {
@@ -8,22 +10,23 @@ struct Layout {
 
     /// `Name:         value`, wrapped below itself.
     func pair(_ name: String, _ value: String) -> String {
-        pair(name, width.map { wrapped(value, to: max(20, $0 - Layout.column)) } ?? [value])
+        let text = value.escapingControls()
+        return pair(name, width.map { wrapped(text, to: max(20, $0 - Layout.column)) } ?? [text])
     }
 
     /// Several values below each other.
     func pair(_ name: String, _ values: [String]) -> String {
-        let label = "\(name):"
+        let label = "\(name.escapingControls()):"
         let gap = String(repeating: " ", count: max(1, Layout.column - label.count))
         let indent = String(repeating: " ", count: Layout.column)
-        let text = values.joined(separator: "\n\(indent)")
+        let text = values.map { $0.escapingControls() }.joined(separator: "\n\(indent)")
         return label + gap + (text.isEmpty ? "-" : text) + "\n"
     }
 
     /// A heading and, indented below it, lines that end with a newline.
     func section(_ title: String, _ text: String) -> String {
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
-        return "\(title):\n" + lines.map { "  \($0)\n" }.joined()
+        return "\(title.escapingControls()):\n" + lines.map { "  \($0)\n" }.joined()
     }
 
     /// A heading and a table.

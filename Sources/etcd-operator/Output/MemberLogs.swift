@@ -128,8 +128,8 @@ struct MemberLogs {
     }
 
     private mutating func put(_ line: [UInt8], of source: Source) {
-        if prefixes { pending += output.paint("[\(source.member)]", .grey).utf8 + [0x20] }
-        pending += line
+        if prefixes { pending += output.rendered(output.paint("[\(source.member)]", .grey) + " ") }
+        pending += output.rendered(String(decoding: line, as: UTF8.self))
         pending.append(UInt8(ascii: "\n"))
         if pending.count > 1 << 16 { flush() }
     }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Operator
 
 /// Shows a report on a terminal, with its last lines renewed in place, or as plain lines elsewhere.
@@ -17,24 +18,20 @@ struct RunDisplay {
         guard terminal.isInteractive else {
             for line in lines {
                 let target = line.isProblem ? Terminal.standardError : terminal
-                target.write(line.text + "\n")
+                target.write("\(line.text)\n")
             }
             return
         }
         // One write, so that the screen never shows half of it.
-        var text = erasure
-        text += lines.map { $0.text + "\n" }.joined()
-        shown = 0
-        if case .leaving = progress {
-            terminal.write(text)
-            return
-        }
+        let start = Array(erasure.utf8)
+        var region = report.region
+        if case .leaving = progress { region = [] }
+        shown = region.count
         let width = terminal.width
-        for line in report.region {
-            text += clipped(line, to: width) + "\n"
-            shown += 1
-        }
-        terminal.write(text)
+        var text = ""
+        for line in lines { text += line.text.escapingControls() + "\n" }
+        for line in region { text += clipped(line.escapingControls(), to: width) + "\n" }
+        terminal.write(bytes: start + terminal.rendered(text))
     }
 
     /// Moves to the first renewed line and clears from there.
@@ -45,16 +42,11 @@ struct RunDisplay {
     /// A line that wrapped would take two rows and be erased wrongly. Colours take no columns.
     private func clipped(_ line: String, to width: Int) -> String {
         var columns = 0
-        var isEscape = false
         var text = ""
         for character in line {
-            if character == "\u{1B}" { isEscape = true }
-            if !isEscape {
-                columns += 1
-                if columns > width { continue }
-            }
-            text.append(character)
-            if isEscape, character == "m" { isEscape = false }
+            let isStyle = character.unicodeScalars.contains { Terminal.styles[$0] != nil }
+            if !isStyle { columns += 1 }
+            if isStyle || columns <= width { text.append(character) }
         }
         return text
     }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Synchronization
 
 /// What a long work is at, on one line of the terminal; nothing where nobody looks.
@@ -9,15 +10,21 @@ final class StatusLine: Sendable {
         shown.withLock { shown in
             guard shown != text else { return }
             shown = text
-            Terminal.standardError.write("\r\u{1B}[K\(text)")
+            replace(with: text)
         }
     }
 
     /// Leaves the line to what follows.
     func end() {
         shown.withLock { shown in
-            if shown != nil { Terminal.standardError.write("\r\u{1B}[K") }
+            if shown != nil { replace(with: "") }
             shown = nil
         }
+    }
+
+    private func replace(with text: String) {
+        let terminal = Terminal.standardError
+        let erasure = Array("\r\u{1B}[K".utf8)
+        terminal.write(bytes: erasure + terminal.rendered(text.escapingControls()))
     }
 }

@@ -1,3 +1,5 @@
+import ClusterAPI
+
 /// Rows under headings, in columns as wide as their widest cell and three spaces apart, without
 /// lines around them: what `cut`, `awk` and people can read alike.
 struct Table {
@@ -16,7 +18,7 @@ struct Table {
 
     /// An empty cell is shown as `-`, so that every row has as many words as there are columns.
     mutating func add(_ cells: [String]) {
-        let cells = cells.map { $0.isEmpty ? "-" : $0 }
+        let cells = cells.map { $0.isEmpty ? "-" : $0.escapingControls() }
         widths = zip(widths, cells).map { max($0, $1.count) }
         rows.append(cells)
     }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Glibc
 import Operator
 import Synchronization
@@ -7,12 +8,22 @@ struct Terminal: Sendable {
     static let standardOutput = Terminal(descriptor: 1)
     static let standardError = Terminal(descriptor: 2)
 
-    enum Colour: Int, Sendable {
-        case red = 31
-        case green = 32
-        case yellow = 33
-        case grey = 90
+    /// The raw value is the colour's marker in `styles`.
+    enum Colour: Character, Sendable {
+        case red = "\u{1FFFE}"
+        case green = "\u{2FFFE}"
+        case yellow = "\u{3FFFE}"
+        case grey = "\u{4FFFE}"
     }
+
+    /// Markers for styles, with their SGR codes. The markers are Unicode noncharacters, which
+    /// become escape sequences only after all other control characters have been escaped.
+    static let styles: [Unicode.Scalar: Int] = [
+        "\u{1FFFE}": 31, "\u{2FFFE}": 32, "\u{3FFFE}": 33, "\u{4FFFE}": 90, "\u{5FFFE}": 1,
+        "\u{6FFFE}": 0,
+    ]
+    private static let boldMarker = "\u{5FFFE}"
+    private static let resetMarker = "\u{6FFFE}"
 
     /// The error with which the standard output has refused some of it, such as that of a full
     /// disk; 0: none. That nobody reads any more is no error.
@@ -43,11 +54,27 @@ struct Terminal: Sendable {
     }
 
     func paint(_ text: String, _ colour: Colour) -> String {
-        hasColour ? "\u{1B}[\(colour.rawValue)m\(text)\u{1B}[0m" : text
+        hasColour ? "\(colour.rawValue)\(text)\(Terminal.resetMarker)" : text
     }
 
     func bold(_ text: String) -> String {
-        hasColour ? "\u{1B}[1m\(text)\u{1B}[0m" : text
+        hasColour ? "\(Terminal.boldMarker)\(text)\(Terminal.resetMarker)" : text
+    }
+
+    /// The bytes to write for a text: control characters other than line feeds and tabs are
+    /// escaped, and style markers become escape sequences.
+    func rendered(_ text: String) -> [UInt8] {
+        let escaped = text.escapingControls(keepingLayout: true)
+        guard hasColour else { return Array(escaped.utf8) }
+        var styled = ""
+        for scalar in escaped.unicodeScalars {
+            if let code = Terminal.styles[scalar] {
+                styled += "\u{1B}[\(code)m"
+            } else {
+                styled.unicodeScalars.append(scalar)
+            }
+        }
+        return Array(styled.utf8)
     }
 
     /// The number of columns, 80 when there is none.
@@ -68,11 +95,18 @@ struct Terminal: Sendable {
     /// Writes all of the text at once. When nobody reads any more there is nobody to tell, so
     /// what cannot be written is dropped; false then, for those who would go on.
     @discardableResult
-    func write(_ text: String) -> Bool {
-        write(bytes: Array(text.utf8))
+    func write(_ message: OutputText) -> Bool {
+        write(bytes: rendered(message.text))
     }
 
-    /// The same for a text that need not be one.
+    /// Writes text that is already laid out, keeping its lines. Disfavoured so that a literal is
+    /// taken as `OutputText`.
+    @discardableResult @_disfavoredOverload
+    func write(_ text: String) -> Bool {
+        write(bytes: rendered(text))
+    }
+
+    /// Writes bytes without escaping them: raw data, cursor movements and `rendered` text.
     @discardableResult
     func write(bytes: [UInt8]) -> Bool {
         var rest = bytes[...]

@@ -1,0 +1,27 @@
+extension StringProtocol {
+    /// The text with a visible escape for each character that could control a terminal, break a
+    /// line or reorder it: `\n`, `\r`, `\t`, or the form `\u001b`.
+    ///
+    /// The escapes mean the same in JSON and in double-quoted YAML. Backslashes are kept, so
+    /// escaping twice changes nothing.
+    ///
+    /// - Parameter keepingLayout: Keeps line feeds and tabs, for text that is already laid out.
+    package func escapingControls(keepingLayout: Bool = false) -> String {
+        if utf8.allSatisfy({ $0 >= 0x20 && $0 < 0x7F }) { return String(self) }
+        var text = ""
+        for scalar in unicodeScalars {
+            switch scalar.value {
+            case 0x09: text += keepingLayout ? "\t" : "\\t"
+            case 0x0A: text += keepingLayout ? "\n" : "\\n"
+            case 0x0D: text += "\\r"
+            // C0; DEL and C1; line separators and bidirectional overrides; bidirectional isolates.
+            case 0...0x1F, 0x7F...0x9F, 0x2028...0x202E, 0x2066...0x2069:
+                let digits = String(scalar.value, radix: 16)
+                let zeros = String(repeating: "0", count: 4 - digits.count)
+                text += "\\u\(zeros)\(digits)"
+            default: text.unicodeScalars.append(scalar)
+            }
+        }
+        return text
+    }
+}
