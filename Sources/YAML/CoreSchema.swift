@@ -108,6 +108,11 @@ extension CoreSchema {
     /// The style in which a text is written so that every parser, of YAML 1.1 or 1.2, reads it as
     /// the same text.
     package static func style(forText text: String) -> Node.Scalar.Style {
+        // Only double quotes can hold an escape, which these need on a terminal.
+        let needsEscape = text.unicodeScalars.contains {
+            $0.properties.isBidiControl || ($0.value > 0x7F && Character($0).isNewline)
+        }
+        if needsEscape { return .doubleQuoted }
         if text.contains("\n") { return .literal }
         if case .string = resolve(plain: text), !looksSpecial(text) { return .plain }
         return .doubleQuoted

@@ -82,7 +82,8 @@ package struct SpecEdit: Hashable, Sendable {
     ) throws(OperatorError) {
         let old = SpecFile(path: path, bytes: text)
         if let error = old.errors.first {
-            throw OperatorError(.refused, "cannot edit an invalid spec file: \(error)")
+            let firstLine = error.prefix { $0 != "\n" }
+            throw OperatorError(.refused, "cannot edit an invalid spec file: \(firstLine)")
         }
         guard let declared = old.clusters.first(where: { $0.name == name }) else {
             throw OperatorError(.notFound, "the file does not declare \(name)", at: path)
@@ -129,7 +130,7 @@ package struct SpecEdit: Hashable, Sendable {
         var after = before
         change.apply(to: &after)
         bytes = after == before ? text : edited
-        place = "\(path):\(mark)"
+        place = "\(path.escapingControls()):\(mark)"
         warnings = new.warnings.filter { !old.warnings.contains($0) && !new.skipped.contains($0) }
     }
 

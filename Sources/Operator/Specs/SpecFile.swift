@@ -60,7 +60,8 @@ package struct SpecFile: Hashable, Sendable {
             }
         } catch {
             let text = String(decoding: SourceText.utf8(bytes), as: UTF8.self)
-            errors.append(error.described(in: path, text: text))
+            let escaped = YAMLError(error.message.escapingControls(), at: error.mark)
+            errors.append(escaped.described(in: path.escapingControls(), text: text))
             isManifest = text.contains(EtcdCluster.group) || text.contains(EtcdCluster.kind)
         }
         for name in SpecFile.doubled(declarations.map(\.cluster)) {

@@ -111,7 +111,7 @@ extension ClusterDirectory {
             in: record,
             try resource().map(presence.correct)?.status,
             declared: file?.cluster(for: record),
-            mistake: file?.errors.first
+            mistake: file?.errors.first.map { error in String(error.prefix { $0 != "\n" }) }
         )
     }
 }

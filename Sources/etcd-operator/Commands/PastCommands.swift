@@ -81,13 +81,19 @@ func removeWhenInterrupted(_ paths: [String], first: @escaping @Sendable () -> V
 }
 
 /// Prints what a program has left in a file, however much that is.
-private func show(_ output: any DiskFile) throws {
+///
+/// - Parameter escaping: False for data that must stay byte-exact.
+private func show(_ output: any DiskFile, escaping: Bool = false) throws {
     defer { output.close() }
     var offset: Int64 = 0
     while true {
-        let piece = try output.read(at: offset, count: 1 << 20)
+        var piece = try output.read(at: offset, count: 1 << 20)
         if piece.isEmpty { return }
-        guard Terminal.standardOutput.write(bytes: piece) else {
+        // Stopping at a line feed avoids splitting a character.
+        if escaping, let end = piece.lastIndex(of: 0x0A) { piece = Array(piece[...end]) }
+        let terminal = Terminal.standardOutput
+        let bytes = escaping ? terminal.rendered(String(decoding: piece, as: UTF8.self)) : piece
+        guard terminal.write(bytes: bytes) else {
             throw CommandFailure(.failed, "cannot write to standard output")
         }
         offset += Int64(piece.count)
@@ -185,7 +191,7 @@ struct BackupCat: AsyncParsableCommand {
             try await snapshot.value(of: key, in: folder) { line.show($0) }
         }
         line.end()
-        try show(value)
+        try show(value, escaping: Terminal.standardOutput.isInteractive)
     }
 }
 
@@ -235,6 +241,6 @@ struct BackupDiff: AsyncParsableCommand {
             }
         }
         line.end()
-        try show(text)
+        try show(text, escaping: true)
     }
 }

@@ -98,9 +98,9 @@ struct RolloutStatus: AsyncParsableCommand {
                 print("\(name.argument) is rolled out: generation \(generation)")
                 isDone = true
                 return false
-            case .failed(let why): throw CommandFailure(.failed, "\(name.argument): \(why)")
+            case .failed(let why): throw CommandFailure(.failed, name.argument + ": " + why)
             case .waiting(let what):
-                if what != told { print(what) }
+                if what != told { print(what.escapingControls()) }
                 told = what
             }
             if let deadline, ContinuousClock.now >= deadline {

@@ -155,7 +155,9 @@ struct Run: AsyncParsableCommand {
     }
 
     private var logger: Logger {
-        var logger = Logger(label: "etcd-operator") { StreamLogHandler.standardError(label: $0) }
+        var logger = Logger(label: "etcd-operator") {
+            StreamLogHandler(label: $0, stream: LogStream())
+        }
         logger.logLevel = verbose ? .debug : .error
         return logger
     }
