@@ -67,6 +67,7 @@ let package = Package(
         .target(name: "Keyspace", dependencies: ["EtcdProto", "Checksum", "CLMDB", protobuf]),
         .target(name: "Planning", dependencies: ["ClusterAPI"]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
+        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
 
         // Level 2: one replica; one client.
         .target(
@@ -82,7 +83,8 @@ let package = Package(
         .target(
             name: "Backup",
             dependencies: [
-                "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", protobuf, crypto,
+                "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", "CZlib", protobuf,
+                crypto,
             ]
         ),
 
@@ -156,7 +158,8 @@ let package = Package(
             dependencies: [
                 "Backup", "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "TestKit", nioCore,
                 nioPosix, nioHTTP1, protobuf,
-            ]
+            ],
+            exclude: ["Testdata"]
         ),
         .testTarget(
             name: "MemberTests",

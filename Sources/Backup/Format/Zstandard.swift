@@ -46,18 +46,16 @@ final class Compressor {
 
 /// The reverse, for bytes of anybody's.
 @safe
-final class Decompressor {
-    /// Frames of ours need 2 MiB of what came before; who asks for much more is not let.
-    private static let windowLog: Int32 = 24
-
+final class Decompressor: PieceDecoder {
     private let context: OpaquePointer
     /// A frame has come to its end, and no other has begun.
     private(set) var isComplete = false
 
-    init() {
+    /// - Parameter windowLog: Limits memory to this power of two. Our own frames need 2 MiB.
+    init(windowLog: Int32 = 24) {
         guard let context = unsafe ZSTD_createDCtx() else { fatalError("cannot initialize zstd") }
         unsafe self.context = context
-        _ = unsafe ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, Decompressor.windowLog)
+        _ = unsafe ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, windowLog)
     }
 
     deinit { unsafe ZSTD_freeDCtx(context) }
