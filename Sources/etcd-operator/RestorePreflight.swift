@@ -2,7 +2,6 @@ import Backup
 import ClusterAPI
 import Operator
 import Planning
-import Storage
 
 /// Reports before the spec is edited what the operator would refuse after fetching the snapshot.
 struct RestorePreflight {
@@ -15,20 +14,41 @@ struct RestorePreflight {
     /// The source could have authentication enabled, but has to be fetched to find out.
     private let mayHaveAuth: Bool
 
+    /// A snapshot file that has passed the checks which need no spec.
+    struct LocalSnapshot {
+        var traits: DatabaseTraits?
+        var facts: SnapshotFacts?
+
+        /// Throws if the path is neither an intact snapshot nor a member's directory.
+        ///
+        /// - Parameter scratch: A directory for temporary files.
+        static func read(
+            _ path: String,
+            named name: String,
+            scratch: String
+        ) async throws -> LocalSnapshot {
+            var result = LocalSnapshot()
+            guard
+                let plain = try RestoreSourceCheck.snapshot(at: path, named: name, scratch: scratch)
+            else { return result }
+            do throws(OperatorError) {
+                result.facts = try await SnapshotFacts.read(plain, named: name, in: scratch)
+                result.traits = try await DatabaseTraits.read(plain)
+            } catch {
+                if error.code == .damaged { throw error }
+                // The operator may have a member binary that this command cannot find.
+                RestorePreflight.warn("cannot inspect \(name): \(error)")
+            }
+            return result
+        }
+    }
+
     init(
-        of wanted: ClusterSpec.Restore,
         named name: String,
         backup: Backup?,
+        traits: DatabaseTraits?,
         in directory: ClusterDirectory
-    ) async throws {
-        var traits: DatabaseTraits?
-        if let file = wanted.file, try FileDisk().status(file)?.isDirectory == false {
-            do throws(OperatorError) {
-                traits = try await DatabaseTraits.read(file)
-            } catch {
-                Self.warn("cannot inspect \(file): \(error)")
-            }
-        }
+    ) throws {
         // A damaged status must not prevent a restore; the operator repeats every check.
         let status = try? directory.status()
         if let backup {

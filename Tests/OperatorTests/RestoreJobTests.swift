@@ -252,6 +252,44 @@ import Testing
         }
     }
 
+    private func fetchFile(_ bytes: [UInt8], on desk: Desk) async throws -> String {
+        try desk.disk.replace("/input", with: bytes)
+        return try await desk.fetch {
+            $0.id = "back"
+            $0.backup = nil
+            $0.file = "/input"
+        }
+    }
+
+    private func fixture(_ name: String) throws -> [UInt8] {
+        try readFile("\(repositoryRoot())/Tests/BackupTests/Testdata/\(name)")
+    }
+
+    @Test func `a compressed file is decompressed before it is checked`() async throws {
+        let desk = try Desk { $0.phase = .bootstrapped }
+        let archive = try fixture("rke.zip")
+        #expect(try await fetchFile(archive, on: desk) == "/input")
+        let prepared = try desk.prepared()
+        let snapshot = try desk.disk.read("/state/clusters/default/orders/\(prepared.snapshot)")
+        #expect(prepared.hasHash && snapshot.count == 262_176)
+
+        let secured = try Desk { $0.phase = .bootstrapped }
+        secured.traits = DatabaseTraits(isAuthEnabled: true)
+        let refusal = try await fetchFile(archive, on: secured)
+        #expect(refusal.contains("/input has authentication enabled"))
+    }
+
+    @Test func `decompression stops at the reserve of free space and leaves nothing`() async throws
+    {
+        let desk = try Desk { $0.phase = .bootstrapped }
+        let used = Int64.max - (try desk.disk.freeSpace("/state"))
+        desk.disk.setCapacity(used + DiskSpace.reserve.bytes + 131_072)
+        let failure = try await fetchFile(try fixture("gardener.gz"), on: desk)
+        #expect(failure.contains("not enough free space"))
+        let left = try desk.disk.list("/state/clusters/default/orders/restore")
+        #expect(left.filter { $0.hasPrefix("snapshot") }.isEmpty)
+    }
+
     @Test func `another cluster's backup is found where that one keeps it`() async throws {
         let desk = try Desk()
         try desk.store("full-1")

@@ -102,7 +102,7 @@ package struct RestoreJob: Sendable {
     /// Removes what a try has fetched that failed: members need the room, and nobody may ask for
     /// another. What its tools have said stays.
     private func drop(_ prepared: PreparedRestore) {
-        let work = ["deltas", "past.db", "past.db.part"].map { "work/\($0)" }
+        let work = ["deltas", "download", "past.db", "past.db.part"].map { "work/\($0)" }
         for name in ["snapshot-\(prepared.tried.fileName).db"] + work {
             try? cluster.disk.removeAll("\(place.path)/\(name)")
         }
@@ -130,17 +130,24 @@ package struct RestoreJob: Sendable {
         let name = "snapshot-\(prepared.tried.fileName).db"
         let path = "\(place.path)/\(name)"
         var expected: UInt32?
-        if case .data(let data) = source {
-            prepared.hasHash = try await salvage(data, record, to: path)
+        switch source {
+        case .nothing: return
+        case .data(let data):
             prepared.source = data
-        } else {
-            let target = try onDisk { () throws(DiskError) in
-                try cluster.disk.open(path, .create)
-            }
-            defer { target.close() }
-            expected = try fill(target, from: source, &prepared)
-            // What a store gives was compared with what it got.
-            prepared.hasHash = try SnapshotTrailer.isThere(in: target, isRight: expected != nil)
+            prepared.hasHash = try await salvage(data, record, to: path)
+        case .file(let file):
+            prepared.source = file
+            place.tell("copying \(file)")
+            prepared.hasHash = try extract(file, named: file, to: path)
+        case .web(let file):
+            prepared.source = file.place
+            prepared.hasHash = try download(file, to: path)
+        case .backup(let backup, let series, let spec, _):
+            prepared.source = "backup \(backup.name)"
+            prepared.backup = backup.name
+            prepared.asOf = backup.time
+            prepared.hasHash = try fetch(backup, series, spec, to: path)
+            expected = backup.hash
         }
         place.tell("checking \(prepared.source)")
         var facts = try await snapshots.facts(of: path)
@@ -207,77 +214,93 @@ package struct RestoreJob: Sendable {
         }
     }
 
-    /// Writes what a restore begins with to a file. Returns the hash that it should have, where
-    /// somebody knows.
-    private func fill(
-        _ target: any DiskFile,
-        from source: RestoreSource,
-        _ prepared: inout PreparedRestore
-    ) throws(OperatorError) -> UInt32? {
-        switch source {
-        case .nothing, .data: return nil
-        case .file(let file):
-            prepared.source = file
-            place.tell("copying \(file)")
-            try copy(file, to: target)
-            return nil
-        case .web(let file):
-            prepared.source = file.place
+    private func open(_ path: String, _ mode: OpenMode) throws(OperatorError) -> any DiskFile {
+        try onDisk { () throws(DiskError) in try cluster.disk.open(path, mode) }
+    }
+
+    /// Fetches a backup from its store. Returns whether the snapshot has its checksum.
+    private func fetch(
+        _ backup: Backup,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        to path: String
+    ) throws(OperatorError) -> Bool {
+        let target = try open(path, .create)
+        defer { target.close() }
+        let ring = try spec.keyRing()
+        try onDisk { () throws(DiskError) in try checkRoom(toCome: 2 * backup.snapshot.size) }
+        do throws(OperatorError) {
             try storing { () throws(StoreError) in
-                var checked: Int64 = 0
-                try file.fetch(to: target) { size throws(StoreError) in
-                    // Nobody has said how much will come.
-                    if size - checked >= 64 << 20 {
-                        checked = size
-                        do throws(DiskError) {
-                            try checkRoom(toCome: size)
-                        } catch {
-                            throw StoreError(error)
-                        }
-                    }
-                    tell("downloading", size)
+                try series.fetch(backup, ring, to: target) { done in
+                    tell("fetching \(backup.name)", done, of: backup.object.size)
                 }
             }
-            return nil
-        case .backup(let backup, let series, let spec, _):
-            prepared.source = "backup \(backup.name)"
-            prepared.backup = backup.name
-            prepared.asOf = backup.time
-            let ring = try spec.keyRing()
-            try onDisk { () throws(DiskError) in
-                try checkRoom(toCome: 2 * backup.snapshot.size)
+        } catch {
+            // The store records the damage, so that `latest` skips this backup next time.
+            if error.code == .damaged {
+                place.tell("rereading \(backup.name) to confirm that it is damaged")
+                _ = try? series.verify(backup, in: BackupSeries.Contents(), ring)
             }
-            do throws(OperatorError) {
-                try storing { () throws(StoreError) in
-                    try series.fetch(backup, ring, to: target) { done in
-                        tell("fetching \(backup.name)", done, of: backup.object.size)
-                    }
-                }
-            } catch {
-                // The store remembers it, so that `latest` is another the next time.
-                if error.code == .damaged {
-                    place.tell("rereading \(backup.name) to confirm that it is damaged")
-                    _ = try? series.verify(backup, in: BackupSeries.Contents(), ring)
-                }
-                throw error
-            }
-            return backup.hash
+            throw error
         }
+        return try SnapshotTrailer.isThere(in: target, isRight: true)
+    }
+
+    /// Downloads and decompresses a snapshot. Returns whether it has its checksum.
+    private func download(_ file: WebFile, to path: String) throws(OperatorError) -> Bool {
+        let work = place.path + "/work"
+        let received = work + "/download"
+        try onDisk { () throws(DiskError) in try cluster.disk.createDirectory(work) }
+        let target = try open(received, .create)
+        defer { target.close() }
+        try storing { () throws(StoreError) in
+            var checked: Int64 = 0
+            try file.fetch(to: target) { size throws(StoreError) in
+                // The total size is unknown.
+                if size - checked >= 64 << 20 {
+                    checked = size
+                    do throws(DiskError) {
+                        try checkRoom(toCome: size)
+                    } catch {
+                        throw StoreError(error)
+                    }
+                }
+                tell("downloading", size)
+            }
+        }
+        guard try SnapshotInput(target, named: file.place).isCompressed else {
+            try onDisk { () throws(DiskError) in try cluster.disk.rename(received, to: path) }
+            return try SnapshotTrailer.isThere(in: target, named: file.place)
+        }
+        let hasHash = try extract(received, named: file.place, to: path)
+        try onDisk { () throws(DiskError) in try cluster.disk.remove(received) }
+        return hasHash
     }
 
     private func tell(_ what: String, _ done: Int64, of total: Int64? = nil) {
         if let text = pace.text(what, done, of: total) { place.tell(text) }
     }
 
-    private func copy(_ source: String, to target: any DiskFile) throws(OperatorError) {
-        let file = try onDisk { () throws(DiskError) in try cluster.disk.open(source, .read) }
+    /// Copies a snapshot file, decompressing it if needed. Returns whether it has its checksum.
+    private func extract(
+        _ source: String,
+        named name: String,
+        to path: String
+    ) throws(OperatorError) -> Bool {
+        let file = try open(source, .read)
         defer { file.close() }
+        let input = try SnapshotInput(file, named: name)
         let size = try onDisk { () throws(DiskError) in try file.size() }
-        try onDisk { () throws(DiskError) in
-            try checkRoom(toCome: 2 * size)
-            try target.fill(from: file)
-            try target.sync()
+        let target = try open(path, .create)
+        defer { target.close() }
+        try input.extract(to: target) { written throws(DiskError) in
+            // The snapshot and the member that is built from it each take at least this much.
+            let least = max(size, written)
+            try checkRoom(toCome: 2 * least - written)
+            if input.isCompressed { tell("decompressing", written) }
         }
+        try onDisk { () throws(DiskError) in try target.sync() }
+        return try SnapshotTrailer.isThere(in: target, named: name)
     }
 
     /// Makes a snapshot of all that a member's data directory holds, which stays as it is. Returns

@@ -13,6 +13,21 @@ enum RestoreSource {
     case web(WebFile)
     /// With the spec by which it is found and opened.
     case backup(Backup, BackupSeries, ClusterSpec.Backup, LogTarget?)
+
+    /// A snapshot file, a member's directory or its data directory.
+    init(path: String, on disk: any Disk) throws(OperatorError) {
+        self = try onDisk { () throws(DiskError) -> RestoreSource in
+            guard try disk.status(path)?.isDirectory == true else { return .file(path) }
+            let isMember = try disk.status(path + "/data")?.isDirectory == true
+            let data = isMember ? path + "/data" : path
+            // Any other directory would be copied in full before it is found to be unusable.
+            guard try disk.status(data + "/member/wal")?.isDirectory == true else {
+                let reason = "not a member data directory"
+                throw DiskError(.notFound, "restore from", data, reason: reason)
+            }
+            return .data(data)
+        }
+    }
 }
 
 /// Finds out what a restore goes on from, in the cluster's own store or somewhere else.
@@ -68,23 +83,7 @@ struct RestoreSearch {
             let (source, own) = try backup(wanted.backup ?? "", wanted)
             return (source, own ?? past)
         }
-        return (try source(in: file), past)
-    }
-
-    /// A snapshot, or a member's data directory.
-    private func source(in file: String) throws(OperatorError) -> RestoreSource {
-        try onDisk { () throws(DiskError) in
-            guard try cluster.disk.status(file)?.isDirectory == true else { return .file(file) }
-            // A member's directory has its data in a folder of its own.
-            let hasFolder = try cluster.disk.status(file + "/data")?.isDirectory == true
-            let data = hasFolder ? file + "/data" : file
-            // Anything else would be copied whole before somebody looks into it.
-            guard try cluster.disk.status(data + "/member/wal")?.isDirectory == true else {
-                let reason = "not a member data directory"
-                throw DiskError(.notFound, "restore from", data, reason: reason)
-            }
-            return .data(data)
-        }
+        return (try RestoreSource(path: file, on: cluster.disk), past)
     }
 
     /// The newest backup of a cluster of this name whose files are all lost here, if the restore

@@ -20,9 +20,12 @@ package struct SnapshotFacts: Decodable, Sendable {
 extension SnapshotFacts {
     /// What a snapshot file holds, which is read whole for that.
     ///
-    /// - Parameter folder: For what is needed meanwhile: there may be no right to write beside it.
+    /// - Parameters:
+    ///   - name: The file's origin, for errors.
+    ///   - folder: For temporary files, because the snapshot's own directory may be read-only.
     package static func read(
         _ path: String,
+        named name: String,
         in folder: String
     ) async throws(OperatorError) -> SnapshotFacts {
         let link = folder + "/snapshot"
@@ -30,7 +33,7 @@ extension SnapshotFacts {
         do throws(OperatorError) {
             return try await SnapshotReader(memberBinary: nil).facts(of: link)
         } catch {
-            throw OperatorError(error.code, error.what.replacing(link, with: path))
+            throw OperatorError(error.code, error.what.replacing(link, with: name))
         }
     }
 }

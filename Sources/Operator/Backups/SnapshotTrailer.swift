@@ -9,9 +9,12 @@ enum SnapshotTrailer {
 
     /// True when the file ends with it, false for a copied database, which has none.
     ///
-    /// - Parameter isRight: The content is known to be what it was, and is not read again for this.
+    /// - Parameters:
+    ///   - name: The file's origin, for errors. Default: its path.
+    ///   - isRight: The content has been verified already, and is not read again.
     static func isThere(
         in file: any DiskFile,
+        named name: String? = nil,
         isRight: Bool = false
     ) throws(OperatorError) -> Bool {
         do throws(DiskError) {
@@ -26,7 +29,7 @@ enum SnapshotTrailer {
                 throw DiskError(
                     .other,
                     "use",
-                    file.path,
+                    name ?? file.path,
                     reason: "the snapshot file is truncated or damaged"
                 )
             }

@@ -136,15 +136,22 @@ struct BackupExport: AsyncParsableCommand {
 
               # Take a snapshot of the running cluster
               etcd-operator backup export quickstart now now.db
+
+              # Compress it on the way
+              etcd-operator backup export quickstart now - | gzip > now.db.gz
             """
     )
 
     @OptionGroup var scope: BackupScope
     @Argument(help: viewHelp("point-in-time")) var moment: ClusterSnapshot.Moment
-    @Argument(help: "The file to write, which must not exist.", completion: .file())
+    @Argument(
+        help: "The file to write, which must not exist, or - for standard output.",
+        completion: .file()
+    )
     var file: String
 
     func run() async throws {
+        if file == "-" || file == "/dev/stdout" { return try await exportToStandardOutput() }
         let path = absolutePath(file)
         let work = PastSnapshot.workPath(of: path)
         for taken in [path, work] where try FileDisk().status(taken) != nil {
@@ -157,6 +164,27 @@ struct BackupExport: AsyncParsableCommand {
         try await snapshot.write(to: path) { line.show($0) }
         line.end()
         Terminal.standardOutput.write("exported \(snapshot.name) to \(file)\n")
+    }
+
+    /// Goes through a temporary file, so that nothing is written before it has been verified.
+    private func exportToStandardOutput() async throws {
+        guard isatty(1) == 0 else {
+            throw CommandFailure(
+                .usage,
+                "cannot write a binary snapshot to a terminal",
+                remedy: "redirect standard output, or specify a file"
+            )
+        }
+        let snapshot = try scope.snapshot(moment)
+        let line = StatusLine()
+        defer { line.end() }
+        let content = try await withFolder { (folder: String) async throws -> any DiskFile in
+            let path = folder + "/export.db"
+            try await snapshot.write(to: path) { line.show($0) }
+            return try FileDisk().open(path, .read)
+        }
+        line.end()
+        try show(content)
     }
 }
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Backup
 import ClusterAPI
+import Glibc
 import Operator
 import Planning
 import Storage
@@ -41,9 +42,10 @@ struct Restore: AsyncParsableCommand {
               # Restore one prefix without downtime
               etcd-operator restore quickstart --only-prefix /app/ --revision 123456
 
-              # Restore an etcd snapshot file
+              # Restore an etcd snapshot file, which may be compressed
               etcd-operator restore quickstart --from-file before.db
-              etcd-operator restore quickstart --from-url https://example.com/before.db
+              etcd-operator restore quickstart --from-url https://example.com/before.db.gz
+              xz -dc before.db.xz | etcd-operator restore quickstart --from-file -
 
               # Undo the last restore
               etcd-operator restore quickstart --undo
@@ -68,7 +70,10 @@ struct Restore: AsyncParsableCommand {
     var revision: Int64?
 
     @Option(
-        help: "Restore from a snapshot file, or from the directory of a stopped member.",
+        help: """
+            Restore from a snapshot file (plain, gzip, zlib, zstd or zip), from standard input \
+            (-), or from the directory of a stopped member.
+            """,
         completion: .file()
     )
     var fromFile: String?
@@ -123,6 +128,7 @@ struct Restore: AsyncParsableCommand {
             }
         }
         if let onlyPrefix { try validate(onlyPrefix) }
+        guard fromFile != "" else { throw ValidationError("--from-file must not be empty") }
         let sources = [fromFile != nil, fromUrl != nil, undo, to != "latest"].count { $0 }
         guard sources > 1 else { return }
         throw ValidationError("--to, --from-file, --from-url and --undo are mutually exclusive")
@@ -172,7 +178,9 @@ struct Restore: AsyncParsableCommand {
                 remedy: "use a different --id"
             )
         }
-        if let fromFile {
+        if let fromFile, let descriptor = Self.descriptor(named: fromFile) {
+            return try await restore(goal.wanted, from: descriptor, directory)
+        } else if let fromFile {
             (goal.wanted.backup, goal.wanted.file) = (nil, absolutePath(fromFile))
         } else if let fromUrl {
             (goal.wanted.backup, goal.wanted.url) = (nil, fromUrl)
@@ -182,24 +190,91 @@ struct Restore: AsyncParsableCommand {
         // What is not there is told before the file says it.
         let found = try find(goal, directory)
         let wanted = found?.wanted ?? goal.wanted
-        let preflight = try await RestorePreflight(
-            of: wanted,
-            named: place(wanted),
+        var snapshot: RestorePreflight.LocalSnapshot?
+        if let path = wanted.file {
+            do {
+                snapshot = try await withFolder { scratch in
+                    try await RestorePreflight.LocalSnapshot.read(
+                        path,
+                        named: path,
+                        scratch: scratch
+                    )
+                }
+            } catch {
+                guard undo, !plan else { throw error }
+                // The operator may be moving the saved data to the store, and then finds it there.
+                Terminal.standardError.write("warning: cannot inspect \(path): \(error)\n")
+            }
+        }
+        try schedule(wanted, from: place(wanted), found, snapshot, directory) {}
+    }
+
+    /// The descriptor behind `-`, `/dev/stdin` or a shell's `<(...)`, which only this process has.
+    private static func descriptor(named path: String) -> Int32? {
+        if path == "-" || path == "/dev/stdin" { return 0 }
+        guard let prefix = ["/dev/fd/", "/proc/self/fd/"].first(where: { path.hasPrefix($0) })
+        else { return nil }
+        return Int32(String(path.dropFirst(prefix.count)))
+    }
+
+    private func restore(
+        _ request: ClusterSpec.Restore,
+        from descriptor: Int32,
+        _ directory: ClusterDirectory
+    ) async throws {
+        let name = descriptor == 0 ? "standard input" : "the pipe"
+        guard isatty(descriptor) == 0 else {
+            throw CommandFailure(.usage, "\(name) is a terminal", remedy: "pipe a snapshot into it")
+        }
+        let copy = PipedSnapshot(for: directory)
+        var wanted = request
+        (wanted.backup, wanted.file) = (nil, copy.path)
+        let isPreview = plan || file.dryRun
+        try await withFolder { (scratch: String) async throws -> Void in
+            let received = scratch + "/received"
+            try PipedSnapshot.receive(from: descriptor, to: received)
+            let snapshot = try await RestorePreflight.LocalSnapshot.read(
+                received,
+                named: name,
+                scratch: scratch
+            )
+            try schedule(wanted, from: name, nil, snapshot, directory) {
+                if !isPreview { try copy.keep(received) }
+            }
+        }
+        if !isPreview { try copy.removeOthers() }
+    }
+
+    /// Edits the spec file, or with --plan explains the restore.
+    ///
+    /// - Parameter beforeEdit: Runs once every check has passed.
+    private func schedule(
+        _ wanted: ClusterSpec.Restore,
+        from source: String,
+        _ found: Found?,
+        _ snapshot: RestorePreflight.LocalSnapshot?,
+        _ directory: ClusterDirectory,
+        beforeEdit: () throws -> Void
+    ) throws {
+        let preflight = try RestorePreflight(
+            named: source,
             backup: found?.backup,
+            traits: snapshot?.traits,
             in: directory
         )
         if plan {
             try preflight.check(against: try directory.resource()?.spec ?? ClusterSpec())
-            return try await explain(wanted, found, directory)
+            return try explain(source, found, snapshot?.facts, directory)
         }
         if let gap = found?.target?.gap { warn(of: gap) }
         // The file may have edits that the operator has not accepted yet.
         try file.set(.restore(wanted)) { edit, _ in
             if undo { try checkUndo(declared: edit.before.restore, in: directory) }
             try preflight.check(against: edit.before)
+            try beforeEdit()
         } story: { _ in
             let isPointInTime = wanted.time != nil || wanted.revision != nil
-            return "scheduled for restore \(isPointInTime ? "to" : "from") \(place(wanted))"
+            return "scheduled for restore \(isPointInTime ? "to" : "from") \(source)"
         }
     }
 
@@ -303,10 +378,11 @@ struct Restore: AsyncParsableCommand {
     }
 
     private func explain(
-        _ wanted: ClusterSpec.Restore,
+        _ source: String,
         _ found: Found?,
+        _ facts: SnapshotFacts?,
         _ directory: ClusterDirectory
-    ) async throws {
+    ) throws {
         let status = try directory.status()
         let layout = Layout(width: Terminal.standardOutput.columns)
         var lines = [layout.pair("Cluster", "\(directory.name)")]
@@ -327,8 +403,8 @@ struct Restore: AsyncParsableCommand {
             let size = backup.object.size + (found.target?.deltas.reduce(0) { $0 + $1.size } ?? 0)
             lines.append(layout.pair("Download", Quantity(bytes: size).rounded))
         } else {
-            lines.append(layout.pair("Restore to", place(wanted)))
-            if let facts = try await facts(of: wanted) {
+            lines.append(layout.pair("Restore to", source))
+            if let facts {
                 let content = "\(facts.hashRevision), with \(counted(Int(facts.keys), "key"))"
                 lines.append(layout.pair("Revision", content))
             }
@@ -345,14 +421,6 @@ struct Restore: AsyncParsableCommand {
         let text = steps.enumerated().map { "\($0.offset + 1). \($0.element)\n" }.joined()
         lines.append(layout.section("Steps", text))
         Terminal.standardOutput.write(lines.joined())
-    }
-
-    /// What a file holds, if it is a snapshot; a member's data would have to be copied for that.
-    private func facts(of wanted: ClusterSpec.Restore) async throws -> SnapshotFacts? {
-        guard let file = wanted.file, try FileDisk().status(file)?.isDirectory == false else {
-            return nil
-        }
-        return try await withFolder { try await SnapshotFacts.read(file, in: $0) }
     }
 
     private func explain(
