@@ -5,11 +5,14 @@ import Operator
 
 struct Exec: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Run a command, such as etcdctl, against a cluster.",
+        abstract: "Run a command, such as etcdctl, against a cluster or one member.",
         discussion: """
             Sets ETCDCTL_ENDPOINTS to the cluster's client URLs and ETCDCTL_API to 3, then \
             replaces this process with the command, so the terminal, signals and exit code are the \
             command's own. Does not need a running operator.
+
+            With MEMBER or CLUSTER/MEMBER, the command gets only that member's URL. `etcdctl \
+            snapshot save` accepts only one URL, so it gets the leader's.
 
             If the cluster runs real etcd and has spec.auth.credentialsFile, also sets \
             ETCDCTL_USER, unless it is already set.
@@ -25,12 +28,22 @@ struct Exec: ParsableCommand {
               # Show the status of each member
               etcd-operator exec quickstart -- etcdctl endpoint status -w table
 
+              # Defragment one member
+              etcd-operator exec quickstart-1 -- etcdctl defrag
+
               # Run a shell pipeline
               etcd-operator exec quickstart -- sh -c 'etcdctl get "" --prefix | wc -l'
             """
     )
 
-    @Argument(help: optionalClusterHelp, completion: .clusterNames)
+    @Argument(
+        help: ArgumentHelp(
+            "The cluster (NAME, etcdcluster NAME, or etcdcluster/NAME), or a member.",
+            discussion: "May be omitted if the namespace has only one cluster.",
+            valueName: "cluster"
+        ),
+        completion: .memberNames
+    )
     var first: String?
 
     /// As in `exec ec NAME`. ArgumentParser allows only one array of arguments.
@@ -54,7 +67,7 @@ struct Exec: ParsableCommand {
                 "expected -- and a command, as in: exec NAME -- etcdctl get hello"
             )
         }
-        if !words.isEmpty { _ = try ResourceKind.name(in: words) }
+        if second != nil { _ = try ResourceKind.name(in: words) }
     }
 
     /// Whether the program's arguments have a flag.
@@ -62,10 +75,60 @@ struct Exec: ParsableCommand {
         program.dropFirst().contains { $0 == flag || $0.hasPrefix("\(flag)=") }
     }
 
+    /// Also behind a wrapper such as `timeout`.
+    private var savesSnapshot: Bool {
+        let call = program.drop { $0.split(separator: "/").last?.hasPrefix("etcdctl") != true }
+        let words = call.filter { !$0.hasPrefix("-") }
+        return zip(words, words.dropFirst()).contains { $0 == "snapshot" && $1 == "save" }
+    }
+
+    /// The member that `MEMBER` or `CLUSTER/MEMBER` names. A cluster of the same name has priority.
+    private func namedMember(
+        in directory: StateDirectory
+    ) throws -> (cluster: ClusterName, name: String)? {
+        guard let first, second == nil else { return nil }
+        let clusters = try directory.clusters()
+        let parts = first.split(separator: "/").map { String($0) }
+        if parts.count == 2 {
+            let cluster = namespace.name(parts[0])
+            guard ResourceKind(parts[0]) != .etcdCluster, clusters.contains(cluster) else {
+                return nil
+            }
+            return (cluster, parts[1])
+        }
+        guard !clusters.contains(namespace.name(first)), let dash = first.lastIndex(of: "-"),
+            first[dash...].dropFirst().allSatisfy(\.isNumber)
+        else { return nil }
+        let cluster = namespace.name(String(first[..<dash]))
+        guard clusters.contains(cluster) else { return nil }
+        return (cluster, first)
+    }
+
+    private func clientURLs(of cluster: EtcdCluster, member name: String?) throws -> [String] {
+        let endpoints = try cluster.publishedEndpoints()
+        let members = cluster.status?.members ?? []
+        if let name {
+            if let member = members.first(where: { $0.name == name }) { return [member.clientURL] }
+            let names = members.map(\.name).joined(separator: ", ")
+            throw CommandFailure(
+                .notFound,
+                "\(cluster.name.name) has no member \(name)",
+                remedy: "specify one of \(names)"
+            )
+        }
+        guard savesSnapshot else { return endpoints }
+        // A follower may not have applied the last acknowledged write yet.
+        let healthy = members.filter { $0.health == .healthy && endpoints.contains($0.clientURL) }
+        let leader = healthy.first { $0.role == .leader }
+        let best = leader ?? healthy.first
+        return [best?.clientURL ?? endpoints[0]]
+    }
+
     func run() throws {
         let directory = try state.open()
-        let name = try directory.cluster(named: words, namespace)
-        let endpoints = try directory.resource(name).publishedEndpoints()
+        let member = try namedMember(in: directory)
+        let name = try member?.cluster ?? directory.cluster(named: words, namespace)
+        let endpoints = try clientURLs(of: try directory.resource(name), member: member?.name)
         if says("--endpoints") {
             _ = unsafe unsetenv("ETCDCTL_ENDPOINTS")
         } else {
