@@ -485,6 +485,9 @@ extension Executor {
         guard try clearWork() else { return .notYet("a recovery process has not exited yet") }
         try onDisk { () throws(DiskError) in
             try directory.disk.removeAll(directory.path + "/restore")
+            if let source = recovery.restore?.source {
+                try PipedSnapshot.remove(source: source, in: directory)
+            }
         }
         try changeMembers(&record) { record in
             record.recovery = nil
