@@ -52,14 +52,6 @@ package struct Conversion: Sendable {
         lostProtections = Protection.allCases.filter { lost.contains($0) }
         cluster = converter.hasErrors ? nil : converter.cluster
     }
-
-    /// The items of a `List` or of a typed list such as `EtcdList`, or else the document itself.
-    package static func resources(in document: FieldTree) -> [FieldTree] {
-        guard case .string(let kind)? = document["kind"]?.value, kind.hasSuffix("List"),
-            case .list(let items)? = document["items"]?.value
-        else { return [document] }
-        return items.flatMap { resources(in: $0) }
-    }
 }
 
 /// Builds an `EtcdCluster` by applying an origin's rules to each field of a resource.

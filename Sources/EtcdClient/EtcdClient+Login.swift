@@ -59,6 +59,11 @@ extension EtcdClient {
     /// The member has wanted to know who asks.
     package var isIntroduced: Bool { token != nil }
 
+    /// Whether the member issues a token for exactly this name and password.
+    package func accepts(_ user: EtcdUser, timeout: TimeAmount) async -> Bool {
+        (try? await token(of: user, by: .now() + timeout)) != nil
+    }
+
     /// What a stream begins with. It would be refused only at its end, so a token is had before.
     func introduction(by due: NIODeadline) async throws(GRPCStatus) -> Metadata {
         guard let user = try currentUser() else { return [:] }

@@ -260,7 +260,8 @@ import YAML
                  "options": {"quotaBackendBytes": 0, "autoCompactionMode": "revision",
                    "autoCompactionRetention": "900", "newOption": 1}}}]}
             """
-        let items = Conversion.resources(in: FieldTree(try Node.parse(Array(text.utf8))[0]))
+        let list = FieldTree(try Node.parse(Array(text.utf8))[0])
+        let items = ManifestObject.all(in: list).map(\.tree)
         let conversions = items.compactMap { Conversion($0) }
         #expect(conversions.count == 1)
         let result = try #require(conversions.first)

@@ -188,7 +188,13 @@ import Testing
         find("no log is ever deleted", "deletesTrash", in: 40),
         find("no log is ever deleted", "purgesAnything", in: 40, from: 2),
         find("what was ordered down stays down (14)", "forgetsDown", in: 40, from: 3),
-        find("what was ordered down stays down (14)", "forgetsSync", in: 400, from: 215),
+        find(
+            "what was ordered down stays down (14)",
+            "forgetsSync",
+            in: 400,
+            from: 215,
+            ignoring: ["no step is repeated with effect (17)"]
+        ),
         find(
             "never two clusters from one (4, 11)",
             "clearsLeftovers",

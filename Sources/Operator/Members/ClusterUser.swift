@@ -1,6 +1,8 @@
 import Backup
 import ClusterAPI
 package import EtcdClient
+import NIOCore
+import NIOPosix
 import Storage
 
 extension ClusterDirectory {
@@ -23,9 +25,19 @@ extension ClusterDirectory {
         return user
     }
 
-    /// The same as `ETCDCTL_USER` has it.
-    package func etcdctlUser() throws(OperatorError) -> String? {
-        try user().map { "\($0.name):\($0.password)" }
+    /// The value for `ETCDCTL_USER`. etcdctl tries only one password, so white space around it is
+    /// kept if a member confirms that it belongs to the password.
+    package func etcdctlUser(at endpoints: [String]) async throws(OperatorError) -> String? {
+        guard let user = try user() else { return nil }
+        if let line = user.untrimmedLine, let exact = EtcdUser(parsing: line) {
+            for url in endpoints {
+                let client = EtcdClient(endpoint: url, group: MultiThreadedEventLoopGroup.singleton)
+                let isAccepted = await client.accepts(exact, timeout: .seconds(2))
+                await client.close()
+                if isAccepted { return line }
+            }
+        }
+        return "\(user.name):\(user.password)"
     }
 }
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Operator
+import Storage
 import YAML
 
 struct Convert: ParsableCommand {
@@ -56,10 +57,15 @@ struct Convert: ParsableCommand {
         var declaredIn: [ClusterName: String] = [:]
         var alerts: [String] = []
         var hasErrors = false
+        // A bare name that is no file here is searched in PATH, as in a spec.
+        let binary = binary.map { name in
+            let path = absolutePath(name)
+            return name.contains("/") || (try? FileDisk().status(path)) != nil ? path : name
+        }
         let inputs: [String] = filename + paths
         for source in try inputs.flatMap({ try SpecSource.files(at: $0) }) {
             for tree in try Convert.resources(in: source) {
-                guard let conversion = Conversion(tree, binary: binary.map(absolutePath)) else {
+                guard let conversion = Conversion(tree, binary: binary) else {
                     report(Convert.skipNote(for: tree), in: source)
                     continue
                 }
@@ -102,7 +108,7 @@ struct Convert: ParsableCommand {
         let bytes = try source.read()
         do throws(YAMLError) {
             let nodes = try Node.parse(bytes).filter { !$0.isNull }
-            return nodes.flatMap { Conversion.resources(in: FieldTree($0)) }
+            return nodes.flatMap { ManifestObject.all(in: FieldTree($0)).map(\.tree) }
         } catch {
             let text = String(decoding: bytes, as: UTF8.self)
             throw CommandFailure(.failed, error.described(in: source.path, text: text))

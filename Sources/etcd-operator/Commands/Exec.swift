@@ -3,7 +3,7 @@ import ClusterAPI
 import Glibc
 import Operator
 
-struct Exec: ParsableCommand {
+struct Exec: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Run a command, such as etcdctl, against a cluster or one member.",
         discussion: """
@@ -124,7 +124,7 @@ struct Exec: ParsableCommand {
         return [best?.clientURL ?? endpoints[0]]
     }
 
-    func run() throws {
+    func run() async throws {
         let directory = try state.open()
         let member = try namedMember(in: directory)
         let name = try member?.cluster ?? directory.cluster(named: words, namespace)
@@ -136,7 +136,7 @@ struct Exec: ParsableCommand {
         }
         if says("--user") {
             _ = unsafe unsetenv("ETCDCTL_USER")
-        } else if let user = try directory.cluster(name).etcdctlUser() {
+        } else if let user = try await directory.cluster(name).etcdctlUser(at: endpoints) {
             _ = unsafe setenv("ETCDCTL_USER", user, 0)
         }
         _ = unsafe setenv("ETCDCTL_API", "3", 1)

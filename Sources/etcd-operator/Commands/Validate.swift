@@ -23,7 +23,7 @@ struct Validate: AsyncParsableCommand {
               # Check a file
               etcd-operator validate Manifests/samples/quickstart.yaml
 
-              # Check all *.yaml and *.yml files in a directory
+              # Check all YAML and JSON files in a directory
               etcd-operator validate clusters/
 
               # Check standard input
@@ -31,7 +31,7 @@ struct Validate: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "Spec files, directories of *.yaml and *.yml files, or - for standard input.")
+    @Argument(help: "Spec files, directories of YAML and JSON files, or - for standard input.")
     var paths: [String] = []
 
     @OptionGroup var files: FileOptions
