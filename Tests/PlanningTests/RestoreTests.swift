@@ -176,9 +176,9 @@ import Testing
 
     @Test func `rule 7: nothing is saved, and nobody seeded, before all are proven stopped`() {
         var seen = Self.restoring(.stopping)
-        let names = seen.members.map(\.name)
-        for index in names.indices {
-            #expect(plan(seen).steps == [.stop(members: Array(names[index...]))])
+        // The leader stops last, or etcd would wait seven seconds for a leadership transfer.
+        for (index, running) in [(1, [1, 2]), (2, [2]), (0, [0])] {
+            #expect(plan(seen).steps == [.stop(members: running.map { "orders-\($0)" })])
             seen = seen.ended(index, .stopped)
         }
         let held = seen.with(1) { $0.process = .foreign("process 99") }

@@ -15,9 +15,8 @@ func recover(_ seen: Observation, _ findings: inout Findings) -> Plan? {
     }
     switch recovery.phase {
     case .stopping:
-        let running = seen.members.filter(\.isRunning).map(\.name)
-        if !running.isEmpty {
-            return .act([.stop(members: running)], because: recovery.why, .recovering)
+        if let stop = nextStop(record, seen) {
+            return .act([stop], because: recovery.why, .recovering)
         }
         if let held = heldData(seen) { return .refuse("ForeignProcess", because: held) }
         if let plan = putBack(seen, &findings) { return plan }
