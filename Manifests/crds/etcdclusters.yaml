@@ -73,14 +73,14 @@ spec:
                     properties:
                       version:
                         type: string
-                        pattern: ^[0-9]{1,4}(\.[0-9]{1,4}){1,2}$
-                        maxLength: 14
+                        pattern: ^v?[0-9]{1,4}\.[0-9]{1,4}(\.[0-9]{1,4}([+-][A-Za-z0-9.+-]+)?)?$
+                        maxLength: 63
                         description: 'Version that the binary must report: an exact release such as 3.5.1, or 3.5 for any patch release. Change it after installing another version at the same path.'
                       binary:
                         type: string
                         pattern: ^[^\x00]+$
                         maxLength: 4095
-                        description: Path to the etcd binary, such as /usr/bin/etcd. A relative path is resolved against the directory of the spec file.
+                        description: Path to the etcd binary, such as /usr/bin/etcd. A relative path is resolved against the directory of the spec file. A name such as etcd that is not a file in that directory is searched in the operator's PATH.
                 default:
                   type: embedded
                 x-kubernetes-validations:
@@ -96,7 +96,7 @@ spec:
                 properties:
                   endpoint:
                     type: string
-                    pattern: ^http://[a-z0-9.-]{1,253}:[0-9]{1,5}$
+                    pattern: ^\s*([Hh][Tt][Tt][Pp]://)?([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:]{2,39}\]):[0-9]{1,5}/*\s*$
                     maxLength: 266
                     description: Client URL of any member of the cluster to adopt. The other members are discovered through it.
               storage:
@@ -110,7 +110,7 @@ spec:
                     x-kubernetes-int-or-string: true
                     minimum: 16777216
                     maximum: 137438953472
-                    pattern: ^([0-9]+(\.[0-9]+)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$
+                    pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
                     maxLength: 32
                     description: Maximum size of a member's database. The cluster rejects writes once it is exceeded.
                     default: 8Gi
@@ -133,7 +133,7 @@ spec:
                 properties:
                   heartbeatInterval:
                     type: string
-                    pattern: ^(0|([0-9]+(\.[0-9]{1,3})?d)?([0-9]+(\.[0-9]{1,3})?h)?([0-9]+(\.[0-9]{1,3})?m)?([0-9]+(\.[0-9]{1,3})?s)?([0-9]+ms)?)$
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,3})?d)?([0-9]+(\.[0-9]{1,3})?h|[0-9]+(\.[0-9]{1,3})?m|[0-9]+(\.[0-9]{1,3})?s|[0-9]+ms)*)$
                     minLength: 1
                     maxLength: 32
                     description: Interval between leader heartbeats. Set it to about the round-trip time between members.
@@ -143,7 +143,7 @@ spec:
                       message: must be a duration from 5ms to 10s in whole milliseconds, such as 100ms or 1m30s
                   electionTimeout:
                     type: string
-                    pattern: ^(0|([0-9]+(\.[0-9]{1,3})?d)?([0-9]+(\.[0-9]{1,3})?h)?([0-9]+(\.[0-9]{1,3})?m)?([0-9]+(\.[0-9]{1,3})?s)?([0-9]+ms)?)$
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,3})?d)?([0-9]+(\.[0-9]{1,3})?h|[0-9]+(\.[0-9]{1,3})?m|[0-9]+(\.[0-9]{1,3})?s|[0-9]+ms)*)$
                     minLength: 1
                     maxLength: 32
                     description: How long a follower waits without hearing from the leader before it starts an election. Must be at least five times heartbeatInterval.
@@ -165,7 +165,7 @@ spec:
                     x-kubernetes-int-or-string: true
                     minimum: 4096
                     maximum: 67108864
-                    pattern: ^([0-9]+(\.[0-9]+)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$
+                    pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
                     maxLength: 32
                     description: Maximum size of a client request.
                     default: 1.5Mi
@@ -186,7 +186,7 @@ spec:
                         default: Disabled
                       retention:
                         type: string
-                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                         minLength: 1
                         maxLength: 32
                         description: How long history is kept in mode Periodic.
@@ -226,9 +226,9 @@ spec:
                 properties:
                   address:
                     type: string
-                    pattern: ^(22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)(\.(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])){3}$
-                    maxLength: 15
-                    description: IP address of this machine that members listen on for client and peer traffic.
+                    pattern: ^((22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)(\.(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])){3}|\[?[0-9A-Fa-f]{0,4}(:[0-9A-Fa-f]{0,4}){2,8}\]?|([A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?\.)*([0-9][0-9-]*)?[A-Za-z]([A-Za-z0-9-]*[A-Za-z0-9])?\.?)$
+                    maxLength: 253
+                    description: Address that members listen on and advertise for client and peer traffic. A host name is resolved whenever a member starts.
                     default: 127.0.0.1
                   basePort:
                     type: integer
@@ -260,7 +260,7 @@ spec:
                 properties:
                   unhealthyAfter:
                     type: string
-                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                     minLength: 1
                     maxLength: 32
                     description: How long a member must fail health checks before it is considered unhealthy. It is then restarted once, provided that a majority is healthy without it.
@@ -270,7 +270,7 @@ spec:
                       message: must be a duration from 1s to 1h in whole seconds, such as 100ms or 1m30s
                   replaceAfter:
                     type: string
-                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                     minLength: 1
                     maxLength: 32
                     description: How long a member must be unavailable before it is replaced. A member whose data is lost or corrupt is replaced immediately.
@@ -280,7 +280,7 @@ spec:
                       message: must be a duration from 1s to 1d in whole seconds, such as 100ms or 1m30s
                   learnerTimeout:
                     type: string
-                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                     minLength: 1
                     maxLength: 32
                     description: How long a new member may make no progress before it is removed and another one is added instead.
@@ -302,7 +302,7 @@ spec:
                         default: Automatic
                       after:
                         type: string
-                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                         minLength: 1
                         maxLength: 32
                         description: How long the majority must have been lost before recovery begins.
@@ -325,7 +325,7 @@ spec:
                         default: Automatic
                       after:
                         type: string
-                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                         minLength: 1
                         maxLength: 32
                         description: How long all data must have been lost before the restore begins.
@@ -350,9 +350,9 @@ spec:
                     properties:
                       schedule:
                         type: string
-                        pattern: ^(|@(hourly|daily|midnight|weekly|monthly|yearly|annually)|(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)* +(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)$
+                        pattern: ^(|\s*((CRON_)?TZ=[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}\s+)?(@(?i:hourly|daily|midnight|weekly|monthly|yearly|annually)|@every\s+([0-9]+(\.[0-9]{1,3})?(d|h|ms|m|s))+|([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)*\s+([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)\s*)$
                         maxLength: 256
-                        description: When to check the members against the thresholds, as a cron expression in UTC (minute, hour, day of month, month, day of week). If empty, scheduled defragmentation is disabled.
+                        description: When to check the members against the thresholds, as a cron expression in UTC (minute, hour, day of month, month, day of week), or in the zone of a CRON_TZ=ZONE prefix. @every counts its intervals from 1970. If empty, scheduled defragmentation is disabled.
                         default: ""
                       freeSpaceAbove:
                         anyOf:
@@ -361,7 +361,7 @@ spec:
                         x-kubernetes-int-or-string: true
                         minimum: 0
                         maximum: 137438953472
-                        pattern: ^([0-9]+(\.[0-9]+)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$
+                        pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
                         maxLength: 32
                         description: Defragment only if the free space in the database file exceeds this size.
                         default: 200Mi
@@ -382,7 +382,7 @@ spec:
                     x-kubernetes-int-or-string: true
                     minimum: 0
                     maximum: 0
-                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                     maxLength: 32
                     description: Interval between consistency checks, which compare the members' data hashes at a common revision. 0 disables them, as well as the checks after a restart and before a membership change.
                     default: 10m
@@ -423,7 +423,7 @@ spec:
                 properties:
                   schedule:
                     type: string
-                    pattern: ^(|@(hourly|daily|midnight|weekly|monthly|yearly|annually)|(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)* +(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)$
+                    pattern: ^(|\s*((CRON_)?TZ=[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}\s+)?(@(?i:hourly|daily|midnight|weekly|monthly|yearly|annually)|@every\s+([0-9]+(\.[0-9]{1,3})?(d|h|ms|m|s))+|([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)*\s+([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)\s*)$
                     maxLength: 256
                     description: When to take full backups, as a cron expression (minute, hour, day of month, month, day of week). The first backup is taken as soon as the cluster is available. After missed runs, one backup is taken as soon as possible. If empty, take backups with `etcd-operator backup create`.
                     default: ""
@@ -431,7 +431,7 @@ spec:
                     type: string
                     pattern: ^[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}$
                     maxLength: 64
-                    description: IANA time zone of the schedule. A run in the hour skipped by daylight saving time happens right after that hour. A run in the repeated hour happens once, unless the schedule covers every hour.
+                    description: IANA time zone of the backup and drill schedules, unless they start with CRON_TZ=ZONE or TZ=ZONE. A run in the hour skipped by daylight saving time happens right after that hour. A run in the repeated hour happens once, unless the schedule covers every hour.
                     default: UTC
                   store:
                     type: object
@@ -467,7 +467,7 @@ spec:
                             description: Region of the bucket. Use us-east-1 if the service has no regions.
                           endpoint:
                             type: string
-                            pattern: ^https?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*$
+                            pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
                             maxLength: 268
                             description: URL of the S3 service, such as https://minio.example.com:9000. Defaults to AWS.
                           addressing:
@@ -534,7 +534,7 @@ spec:
                         default: 7
                       window:
                         type: string
-                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                         minLength: 1
                         maxLength: 32
                         description: How long to keep backups, in addition to those that the policy keeps. Policies other than Window ignore the default value; 30d without a policy selects Window.
@@ -564,7 +564,7 @@ spec:
                         x-kubernetes-int-or-string: true
                         minimum: 0
                         maximum: 0
-                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                         maxLength: 32
                         description: Recovery point objective. BackupHealthy is False while the latest backup is older than this. Regardless of this value, it is also False once a second scheduled backup is due since the latest; 0 applies only that check. With spec.backup.continuous, set it to more than twice flushInterval.
                         default: 0s
@@ -578,7 +578,7 @@ spec:
                         x-kubernetes-int-or-string: true
                         minimum: 0
                         maximum: 0
-                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                         maxLength: 32
                         description: Recovery time objective. BackupHealthy is False if the last restore took longer than this, measured from its start until the cluster was available. 0 means no limit.
                         default: 0s
@@ -596,7 +596,7 @@ spec:
                         default: false
                       flushInterval:
                         type: string
-                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h)?([0-9]+(\.[0-9])?m)?([0-9]+s)?)$
+                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                         minLength: 1
                         maxLength: 32
                         description: How often buffered changes are written to the backup store. Changes made since the last flush can be lost.
@@ -611,7 +611,7 @@ spec:
                         x-kubernetes-int-or-string: true
                         minimum: 65536
                         maximum: 67108864
-                        pattern: ^([0-9]+(\.[0-9]+)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?$
+                        pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
                         maxLength: 32
                         description: Size of buffered keys and values that triggers a flush before flushInterval has elapsed.
                         default: 8Mi
@@ -625,7 +625,7 @@ spec:
                     properties:
                       schedule:
                         type: string
-                        pattern: ^(|@(hourly|daily|midnight|weekly|monthly|yearly|annually)|(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,(\*|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)* +(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,(\*|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)* +(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,(\*|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)$
+                        pattern: ^(|\s*((CRON_)?TZ=[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}\s+)?(@(?i:hourly|daily|midnight|weekly|monthly|yearly|annually)|@every\s+([0-9]+(\.[0-9]{1,3})?(d|h|ms|m|s))+|([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)*\s+([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)\s*)$
                         maxLength: 256
                         description: When to run restore drills, as a cron expression. A drill restores the latest backup and one other restorable point in time into a temporary member, and compares the result with what was saved. The first drill runs as soon as a backup exists. If empty, run drills with `etcd-operator backup verify --restore`.
                         default: ""
@@ -669,7 +669,7 @@ spec:
                         description: Path to a snapshot file written by `etcdctl snapshot save` or `etcd-operator backup export`, or to the data directory of a stopped member.
                       url:
                         type: string
-                        pattern: ^https?://[!-~]+$
+                        pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[!-~]+\s*$
                         maxLength: 2000
                         description: URL to download a snapshot file from, such as a presigned object store URL.
                   to:
@@ -678,7 +678,7 @@ spec:
                     properties:
                       time:
                         type: string
-                        pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,9})?([Zz]|[+-][0-9]{2}:[0-9]{2})$
+                        pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ][0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,9})?([Zz]|[+-][0-9]{2}:[0-9]{2})$
                         maxLength: 35
                         description: Point in time to restore to. The cluster is restored to the last revision known to have existed at that time.
                       revision:
