@@ -166,6 +166,8 @@ import Testing
         case .putAside(_, let place), .putBack(_, let place):
             hold(record.phase != .planned && record.desired == .up)
             hold(seen.member(place).map { $0.process == .none } ?? place.hasPrefix("."))
+        case .rollBack(let name, _) where seen.members.count < 3 && Electorate(seen) == nil:
+            hold(seen.member(name)?.probe.isServing == false)
         case .compareHashes:
             // Looking does no harm.
             hold(record.phase == .bootstrapped)

@@ -69,6 +69,9 @@ import Testing
         for _ in 0..<10 where hung.record.members.allSatisfy({ $0.lastGood == nil }) { hung.turn() }
         var seen = hung.seen.hanging(replicas - 1, for: .seconds(60))
         seen.memberList = nil
+        // The operator may be the one that is cut off.
+        #expect(plan(seen).steps.isEmpty)
+        seen.members[replicas - 1].probe = Probe(.noLeader)
         #expect(plan(seen).steps.map(\.kind) == ["RollBackMember"])
     }
 

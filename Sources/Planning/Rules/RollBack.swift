@@ -13,6 +13,7 @@ func rollBack(_ seen: Observation, _ findings: inout Findings) -> Plan? {
             // Its way back has begun, and it may have come up meanwhile.
             guard observed.isRunning, !observed.defiesItsEnd(at: seen.now),
                 observed.isStopping || seen.mayRestart(member)
+                    || observed.keepsSmallClusterDown(seen)
             else { continue }
             return .act(
                 [.rollBack(member: member.name, why: record.rollout?.halted ?? "")],
@@ -82,9 +83,9 @@ extension MemberObservation {
             // Who joins may take long to get all data, and `learn` has an eye on it. Others hang
             // for many reasons, and `unhang` starts them once more: only then is it the launch.
             let failsAlone = wasRestartedInVain && Electorate(seen)?.hasQuorum == true
-            // One or two members have no quorum without this one, so `unhang` may never restart it.
-            let isNeeded = seen.members.count < 3 && seen.members.allSatisfy(\.isRunning)
-            guard !joins, hangs(in: seen), failsAlone || isNeeded else { return nil }
+            guard !joins, hangs(in: seen), failsAlone || keepsSmallClusterDown(seen) else {
+                return nil
+            }
             return "has been unhealthy for \(seen.seconds(since: failingSince)) with the new "
                 + "configuration"
         }
@@ -94,6 +95,13 @@ extension MemberObservation {
             exits.streak > (isLate ? 0 : enough)
         else { return nil }
         return "failed with the new configuration: it \(exit.cause)"
+    }
+
+    /// One or two members have no quorum to vouch for the operator's probes, so the member itself
+    /// must show that it is unhealthy: it reports no leader, or is reachable and stays silent.
+    fileprivate func keepsSmallClusterDown(_ seen: Observation) -> Bool {
+        seen.members.count < 3 && seen.members.allSatisfy(\.isRunning) && hangs(in: seen)
+            && (probe.verdict == .noLeader || silentSince != nil)
     }
 
     /// It did when it ran last, and has not served since: it runs now only to do so once more.

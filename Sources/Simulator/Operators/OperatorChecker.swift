@@ -291,12 +291,14 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         else { return }
         takesAway(replica.id, Self.restarted, run)
         let voters = run.voters.isEmpty ? Set(roster.voters.map(\.id)) : run.voters
-        // A rollout restarts a cluster of one or two members in place, but only a healthy one.
+        // A rollout restarts a cluster of one or two members in place if it is healthy, and rolls
+        // back a member that is not.
         let isRollout = record.member(process.name)?.next != nil
-        if isRollout, record.accepted.spec.replicas < 3, voters.count < 3,
-            voters.allSatisfy({ run.said.contains(String($0, radix: 16)) })
-        {
-            return
+        if isRollout, voters.count < 3 {
+            let isHealthy = voters.allSatisfy { run.said.contains(String($0, radix: 16)) }
+            if isHealthy && record.accepted.spec.replicas < 3 || !world.isServing(replica.id) {
+                return
+            }
         }
         weakens(replica.id, run, leaving: voters.subtracting([replica.id]), of: voters.count)
     }
