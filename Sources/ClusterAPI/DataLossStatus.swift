@@ -41,7 +41,7 @@ package struct DataLossStatus: Hashable, Sendable, Codable {
 
     /// The text of the event.
     package var summary: String {
-        var text = "recovered revision \(recoveredRevision) from \(source)"
+        var text = "recovered revision \(recoveredRevision) (source: \(source))"
         if let recoveredTime {
             text += ", complete up to \(Timestamp(seconds: recoveredTime.seconds))"
         }

@@ -16,20 +16,14 @@ struct CommandFailure: Error, CustomStringConvertible {
     let code: Code
     let description: String
 
-    init(_ code: Code, _ what: OutputText, remedy: String = "") {
-        self.init(code, lines: what.text, remedy: remedy)
-    }
-
-    /// Keeps the lines of `what`, such as an excerpt from a file. Disfavoured so that a literal is
-    /// taken as `OutputText`.
-    @_disfavoredOverload
     init(_ code: Code, _ what: String, remedy: String = "") {
-        self.init(code, lines: what, remedy: remedy)
+        self.init(code, lines: (remedy.isEmpty ? what : "\(what); \(remedy)").escapingControls())
     }
 
-    private init(_ code: Code, lines: String, remedy: String) {
+    /// For text whose line breaks are meant, such as an excerpt from a file.
+    init(_ code: Code, lines: String) {
         self.code = code
-        description = remedy.isEmpty ? lines : "\(lines); \(remedy.escapingControls())"
+        description = lines
     }
 
     init(_ error: OperatorError) {

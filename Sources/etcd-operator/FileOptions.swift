@@ -14,14 +14,14 @@ struct FileOptions: ParsableArguments {
     var filename: [String] = []
 
     /// Reads the spec files and reports their warnings. Throws if any of them is invalid.
-    func validSpecs() throws -> [SpecFile] {
-        let sources = try filename.flatMap { try SpecSource.files(at: $0) }
+    static func validSpecs(at paths: [String]) throws -> [SpecFile] {
+        let sources = try paths.flatMap { try SpecSource.files(at: $0) }
         let files = try sources.map { SpecFile(path: $0.path, bytes: try $0.read()) }
         var lines = files.flatMap(\.warnings)
         let errors = files.flatMap(\.errors)
         lines += errors.dropLast()
         for line in lines { Terminal.standardError.write(line + "\n") }
-        if let last = errors.last { throw CommandFailure(.failed, last) }
+        if let last = errors.last { throw CommandFailure(.failed, lines: last) }
         return files
     }
 }

@@ -25,9 +25,10 @@ import Testing
     @Test func `the page of reasons lists every reason in the source`() throws {
         let page = try SourceFile(reading: "Sources/Docs.docc/Reasons.md").lines.joined()
         let listed = Set(page.split(separator: "`"))
-        // CamelCase words that are not reasons: systemd settings, gRPC codes, status values.
+        // CamelCase words that are not reasons: systemd settings, gRPC codes, statuses, kinds.
         let others: Set<Substring> = [
-            "Canceled", "Delegate", "KillMode", "PermissionDenied", "Restart", "Unauthenticated",
+            "Canceled", "Delegate", "KillMode", "List", "PermissionDenied", "Restart",
+            "Unauthenticated",
             "Unavailable", "Unknown", "Unreadable",
         ]
         let files = try ["Planning", "Operator"].flatMap {

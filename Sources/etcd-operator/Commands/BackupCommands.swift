@@ -63,7 +63,7 @@ struct BackupScope: ParsableArguments {
             guard let filename else { return try state.open().resource(name) }
             let file = SpecFile(path: filename, bytes: try SpecSource(path: filename).read())
             guard file.errors.isEmpty else {
-                throw CommandFailure(.failed, file.errors.joined(separator: "\n"))
+                throw CommandFailure(.failed, lines: file.errors.joined(separator: "\n"))
             }
             guard let found = file.clusters.first(where: { $0.name == name }) else {
                 throw CommandFailure(.notFound, "\(filename) does not declare cluster \(name)")

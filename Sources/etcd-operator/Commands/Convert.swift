@@ -111,7 +111,10 @@ struct Convert: ParsableCommand {
             return nodes.flatMap { ManifestObject.all(in: FieldTree($0)).map(\.tree) }
         } catch {
             let text = String(decoding: bytes, as: UTF8.self)
-            throw CommandFailure(.failed, error.described(in: source.path, text: text))
+            throw CommandFailure(
+                .failed,
+                lines: error.described(in: source.path.escapingControls(), text: text)
+            )
         }
     }
 

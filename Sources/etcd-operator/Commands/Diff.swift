@@ -63,7 +63,7 @@ struct Diff: ParsableCommand {
         let isNarrowed = !isDefault || !filter.names.isEmpty
         var rows: [DiscrepancyRow] = []
         var isDeclared = false
-        for file in try files.validSpecs() {
+        for file in try FileOptions.validSpecs(at: files.filename) {
             for cluster in file.clusters where !isNarrowed || filter.mayInclude(cluster.name) {
                 guard filter.selector?.matches(cluster.labels) ?? true else { continue }
                 isDeclared = true

@@ -77,14 +77,7 @@ struct Plan: AsyncParsableCommand {
     }
 
     private func foresee(in directory: StateDirectory) async throws {
-        let sources = try filename.flatMap { try SpecSource.files(at: $0) }
-        let files = try sources.map { SpecFile(path: $0.path, bytes: try $0.read()) }
-        for warning in files.flatMap(\.warnings) { Terminal.standardError.write(warning + "\n") }
-        let errors = files.flatMap(\.errors)
-        if let last = errors.last {
-            for error in errors.dropLast() { Terminal.standardError.write(error + "\n") }
-            throw CommandFailure(.failed, last)
-        }
+        let files = try FileOptions.validSpecs(at: filename)
         let preview = try Preview(directory)
         var reports: [ForecastReport] = []
         for file in files {

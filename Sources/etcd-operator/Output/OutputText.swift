@@ -3,8 +3,8 @@ import ClusterAPI
 /// A string literal whose interpolated values are escaped, so that only the literal itself can
 /// start a new line.
 ///
-/// `Terminal.write` and `CommandFailure` take literals as this type. To include a value that has
-/// several lines, pass them a `String` instead, such as `heading + lines`.
+/// `Terminal.write` takes literals as this type. To include a value that has several lines, pass
+/// it a `String` instead, such as `heading + lines`.
 struct OutputText: ExpressibleByStringInterpolation {
     struct StringInterpolation: StringInterpolationProtocol {
         fileprivate var text = ""
