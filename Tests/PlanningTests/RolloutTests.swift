@@ -71,7 +71,12 @@ import Testing
         seen.memberList = nil
         // The operator may be the one that is cut off.
         #expect(plan(seen).steps.isEmpty)
-        seen.members[replicas - 1].probe = Probe(.noLeader)
+        for index in 0..<replicas { seen.members[index].probe = Probe(.noLeader) }
+        if replicas == 1 {
+            // A sole voter elects itself, so this probe is more likely wrong than the member.
+            #expect(plan(seen).steps.isEmpty)
+            seen = seen.hanging(0, for: .seconds(60)).with(0) { $0.silentSince = .seconds(940) }
+        }
         #expect(plan(seen).steps.map(\.kind) == ["RollBackMember"])
     }
 

@@ -97,11 +97,11 @@ extension MemberObservation {
         return "failed with the new configuration: it \(exit.cause)"
     }
 
-    /// One or two members have no quorum to vouch for the operator's probes, so the member itself
-    /// must show that it is unhealthy: it reports no leader, or is reachable and stays silent.
+    /// One or two members have no quorum to vouch for the operator's probes, so other evidence is
+    /// needed: the member is reachable and stays silent, or both members report no leader.
     fileprivate func keepsSmallClusterDown(_ seen: Observation) -> Bool {
-        seen.members.count < 3 && seen.members.allSatisfy(\.isRunning) && hangs(in: seen)
-            && (probe.verdict == .noLeader || silentSince != nil)
+        guard seen.members.count < 3, seen.serving.isEmpty, hangs(in: seen) else { return false }
+        return silentSince != nil || seen.members.count { $0.probe.verdict == .noLeader } == 2
     }
 
     /// It did when it ran last, and has not served since: it runs now only to do so once more.

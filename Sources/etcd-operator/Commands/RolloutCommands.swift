@@ -88,6 +88,7 @@ struct RolloutStatus: AsyncParsableCommand {
         let changes = try StateWatch()
         var note = PresenceNote()
         var told = ""
+        var printed: Set<String> = []
         var isDone = false
         try await untilInterrupted(changes, deadline: deadline) {
             changes.add([directory.cluster(name).path])
@@ -100,7 +101,7 @@ struct RolloutStatus: AsyncParsableCommand {
                 return false
             case .failed(let why): throw CommandFailure(.failed, name.argument + ": " + why)
             case .waiting(let what):
-                if what != told { print(what.escapingControls()) }
+                if printed.insert(what).inserted { print(what.escapingControls()) }
                 told = what
             }
             if let deadline, ContinuousClock.now >= deadline {
