@@ -183,7 +183,7 @@ import Testing
             "no directory is moved while a process uses it (12)",
             "ignoresLocks",
             in: 300,
-            from: 18
+            from: 20
         ),
         find("no log is ever deleted", "deletesTrash", in: 40),
         find("no log is ever deleted", "purgesAnything", in: 40, from: 2),
@@ -192,7 +192,7 @@ import Testing
             "what was ordered down stays down (14)",
             "forgetsSync",
             in: 400,
-            from: 215,
+            from: 245,
             ignoring: ["no step is repeated with effect (17)"]
         ),
         find(
@@ -207,7 +207,7 @@ import Testing
             "no recovery without the consent that is asked for (5)",
             "ignoresPolicy",
             in: 100,
-            from: 3
+            from: 18
         ),
         find("a paused cluster is left alone (13)", "ignoresPause", in: 40, from: 5),
         find("a cluster of no replicas does not run (14)", "wakesHibernated", in: 40, from: 11),
@@ -229,7 +229,7 @@ import Testing
             from: 26
         ),
         find(single, "relaunchesTwo", in: 100, ignoring: [quorum]),
-        find("leaders are fast enough for all (22)", "leaps", in: 100),
+        find("leaders are fast enough for all (22)", "leaps", in: 100, from: 3),
         find(
             "no engine gets the other's data",
             "swapsEngine",
