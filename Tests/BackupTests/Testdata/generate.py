@@ -1,6 +1,14 @@
 #!/usr/bin/env python3
 """Writes the fixtures of SnapshotContainerTests to the current directory. Needs zip and zstd."""
-import gzip, hashlib, io, lzma, os, subprocess, tarfile, zipfile, zlib
+import gzip
+import hashlib
+import io
+import lzma
+import os
+import subprocess
+import tarfile
+import zipfile
+import zlib
 
 # Only bbolt's magic number, but large enough to fill the decoders' buffers, and with a checksum.
 pages = (bytes(16) + bytes.fromhex("edda0ced")).ljust(1 << 18, b"\0")
