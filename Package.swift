@@ -64,12 +64,13 @@ let package = Package(
         ),
         .target(name: "GRPC", dependencies: ["CNGHTTP2", nioCore, nioPosix]),
         .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
-        .target(name: "Keyspace", dependencies: ["EtcdProto", "Checksum", "CLMDB", protobuf]),
+        .target(name: "Keyspace", dependencies: ["EtcdProto", "Checksum", protobuf]),
         .target(name: "Planning", dependencies: ["ClusterAPI"]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
 
         // Level 2: one replica; one client.
+        .target(name: "LMDBStore", dependencies: ["Keyspace", "CLMDB"]),
         .target(
             name: "Member",
             dependencies: [
@@ -93,7 +94,7 @@ let package = Package(
             name: "Server",
             dependencies: [
                 "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "Checksum", "CLinux",
-                protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "LMDBStore", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
         .target(
@@ -149,7 +150,7 @@ let package = Package(
         ),
         .testTarget(
             name: "KeyspaceTests",
-            dependencies: ["Keyspace", "EtcdProto", "TestKit", protobuf],
+            dependencies: ["Keyspace", "EtcdProto", "TestKit", "LMDBStore", protobuf],
             exclude: ["Testdata"]
         ),
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "ClusterAPI", "TestKit"]),
@@ -165,8 +166,7 @@ let package = Package(
             name: "MemberTests",
             dependencies: [
                 "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "Simulator", "TestKit",
-                logging,
-                protobuf,
+                "LMDBStore", logging, protobuf,
             ]
         ),
         .testTarget(
@@ -177,8 +177,8 @@ let package = Package(
             name: "ServerTests",
             dependencies: [
                 "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
-                "GRPC", "ClusterAPI",
-                "TestKit", "etcd-member", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", protobuf, nioCore,
+                nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
         .testTarget(

@@ -1,5 +1,6 @@
 import EtcdProto
 import Keyspace
+import LMDBStore
 import SwiftProtobuf
 
 /// Feeds a keyspace with entries, and takes its batches to the backend when told to.

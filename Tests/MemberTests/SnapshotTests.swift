@@ -1,6 +1,7 @@
 import EtcdProto
 import Foundation
 import Keyspace
+import LMDBStore
 import Member
 import Raft
 import Storage

@@ -1,4 +1,5 @@
 import Keyspace
+import LMDBStore
 import Member
 import Raft
 import Server

@@ -7,7 +7,9 @@ import Testing
     static let deterministic = ["Chance", "Simulator"]
     /// The operator's own tasks, run by the world itself in a fixed order.
     static let withTasks = "Sources/Simulator/Operators/"
-    static let withoutFoundation = ["Storage", "GRPC", "Member", "Server", "etcd-member"]
+    static let withoutFoundation = [
+        "Storage", "LMDBStore", "GRPC", "Member", "Server", "etcd-member",
+    ]
 
     @Test(arguments: pure)
     func `a pure target imports nothing that waits, tells time or draws numbers`(

@@ -1,5 +1,6 @@
 import EtcdProto
 import Keyspace
+import LMDBStore
 import Member
 import Raft
 import Storage

@@ -1,6 +1,7 @@
 import EtcdProto
 import FoundationEssentials
 import Keyspace
+import LMDBStore
 import Member
 import Storage
 

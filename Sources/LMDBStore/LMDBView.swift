@@ -1,4 +1,5 @@
 internal import CLMDB
+package import Keyspace
 
 /// A read transaction of its own. With `MDB_NOTLS` such a transaction belongs to no thread, so one
 /// may begin it and another may scan.

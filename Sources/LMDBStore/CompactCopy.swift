@@ -1,5 +1,6 @@
 internal import CLMDB
 internal import Glibc
+internal import Keyspace
 
 /// How LMDB's file loses what is not used any more: a copy without it takes its place.
 ///

@@ -1,5 +1,6 @@
 internal import CLMDB
 internal import Glibc
+package import Keyspace
 
 /// A backend on LMDB: `data.mdb` and `lock.mdb` in a directory, one named table per bucket.
 ///

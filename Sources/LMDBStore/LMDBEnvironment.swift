@@ -1,5 +1,6 @@
 internal import CLMDB
 internal import Glibc
+internal import Keyspace
 
 /// An open directory of LMDB's, shared by a backend and its views: closed by the last of them.
 @safe

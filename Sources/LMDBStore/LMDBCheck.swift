@@ -1,4 +1,5 @@
 internal import Glibc
+internal import Keyspace
 
 /// Looks through the pages of `data.mdb` before LMDB does.
 ///
