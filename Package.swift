@@ -104,11 +104,15 @@ let package = Package(
                 "Backup", "Checksum", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
+
+        // Test doubles and simulators, which `etcd-member` and `etcd-operator` do not link.
+        .target(name: "StorageDoubles", dependencies: ["Storage"]),
+        .target(name: "KeyspaceDoubles", dependencies: ["Keyspace"]),
         .target(
             name: "Simulator",
             dependencies: [
                 "Chance", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "Operator",
-                "Planning", "ClusterAPI", protobuf, logging,
+                "Planning", "ClusterAPI", "StorageDoubles", "KeyspaceDoubles", protobuf, logging,
             ]
         ),
 
@@ -142,7 +146,7 @@ let package = Package(
         ),
         .testTarget(
             name: "StorageTests",
-            dependencies: ["Storage", "Raft", "Checksum", "TestKit"]
+            dependencies: ["Storage", "Raft", "Checksum", "TestKit", "StorageDoubles"]
         ),
         .testTarget(
             name: "GRPCTests",
@@ -150,15 +154,17 @@ let package = Package(
         ),
         .testTarget(
             name: "KeyspaceTests",
-            dependencies: ["Keyspace", "EtcdProto", "TestKit", "LMDBStore", protobuf],
+            dependencies: [
+                "Keyspace", "EtcdProto", "TestKit", "LMDBStore", "KeyspaceDoubles", protobuf,
+            ],
             exclude: ["Testdata"]
         ),
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "ClusterAPI", "TestKit"]),
         .testTarget(
             name: "BackupTests",
             dependencies: [
-                "Backup", "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "TestKit", nioCore,
-                nioPosix, nioHTTP1, protobuf,
+                "Backup", "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "TestKit",
+                "StorageDoubles", nioCore, nioPosix, nioHTTP1, protobuf,
             ],
             exclude: ["Testdata"]
         ),
@@ -166,7 +172,7 @@ let package = Package(
             name: "MemberTests",
             dependencies: [
                 "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "Simulator", "TestKit",
-                "LMDBStore", logging, protobuf,
+                "LMDBStore", "StorageDoubles", "KeyspaceDoubles", logging, protobuf,
             ]
         ),
         .testTarget(
@@ -177,16 +183,16 @@ let package = Package(
             name: "ServerTests",
             dependencies: [
                 "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
-                "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", protobuf, nioCore,
-                nioPosix, nioHTTP1, logging, crypto,
+                "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", "StorageDoubles",
+                "KeyspaceDoubles", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
         .testTarget(
             name: "OperatorTests",
             dependencies: [
                 "Operator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft", "GRPC",
-                "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", logging, nioCore,
-                nioPosix, protobuf,
+                "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
+                logging, nioCore, nioPosix, protobuf,
             ]
         ),
         .testTarget(

@@ -1,12 +1,14 @@
 /// A small ordered map of bytes: two parallel arrays, searched by halving.
-struct SortedTable: Sendable {
-    private(set) var keys: [[UInt8]] = []
-    private(set) var values: [[UInt8]] = []
+package struct SortedTable: Sendable {
+    package private(set) var keys: [[UInt8]] = []
+    package private(set) var values: [[UInt8]] = []
 
-    var count: Int { keys.count }
+    package init() {}
+
+    package var count: Int { keys.count }
 
     /// The position of the first key that is not below the given one.
-    func lowerBound(_ key: [UInt8]) -> Int {
+    package func lowerBound(_ key: [UInt8]) -> Int {
         var low = 0
         var high = keys.count
         while low < high {
@@ -16,7 +18,7 @@ struct SortedTable: Sendable {
         return low
     }
 
-    subscript(key: [UInt8]) -> [UInt8]? {
+    package subscript(key: [UInt8]) -> [UInt8]? {
         get {
             let position = lowerBound(key)
             return position < keys.count && keys[position] == key ? values[position] : nil
@@ -38,7 +40,7 @@ struct SortedTable: Sendable {
     }
 
     /// Removes all of the given keys, which are in ascending order.
-    mutating func remove(ascending doomed: [[UInt8]]) {
+    package mutating func remove(ascending doomed: [[UInt8]]) {
         guard let first = doomed.first else { return }
         var kept = lowerBound(first)
         var next = 0
@@ -56,7 +58,7 @@ struct SortedTable: Sendable {
 
 extension [UInt8] {
     /// Byte order, as of spans.
-    func precedes(_ other: [UInt8]) -> Bool { span.precedes(other.span) }
+    package func precedes(_ other: [UInt8]) -> Bool { span.precedes(other.span) }
 }
 
 extension ArraySlice<UInt8> {

@@ -3,6 +3,7 @@ import ClusterAPI
 import EtcdProto
 import Foundation
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import TestKit
 import Testing

@@ -3,6 +3,7 @@ import ClusterAPI
 import EtcdProto
 import FoundationEssentials
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import TestKit
 

@@ -1,5 +1,6 @@
 import Backup
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

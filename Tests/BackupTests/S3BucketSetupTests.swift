@@ -2,6 +2,7 @@ import Backup
 import ClusterAPI
 import NIOHTTP1
 import Storage
+import StorageDoubles
 import Synchronization
 import Testing
 

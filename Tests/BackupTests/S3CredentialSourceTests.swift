@@ -1,6 +1,7 @@
 import Backup
 import ClusterAPI
 import Storage
+import StorageDoubles
 import Testing
 
 /// The choice between credential sources, and what happens when one fails.

@@ -2,6 +2,7 @@ import Backup
 import ClusterAPI
 import NIOHTTP1
 import Storage
+import StorageDoubles
 import Testing
 
 /// Who to be for S3, where no file and no variable holds the keys themselves.

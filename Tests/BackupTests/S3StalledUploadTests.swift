@@ -1,6 +1,7 @@
 import Backup
 import ClusterAPI
 import Storage
+import StorageDoubles
 import Synchronization
 import Testing
 

@@ -3,6 +3,7 @@ import ClusterAPI
 import HTTPClient
 import NIOHTTP1
 import Storage
+import StorageDoubles
 import Synchronization
 import TestKit
 import Testing

@@ -2,6 +2,7 @@ import Backup
 import ClusterAPI
 import EtcdProto
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

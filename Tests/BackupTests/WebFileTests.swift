@@ -1,5 +1,6 @@
 import Backup
 import Storage
+import StorageDoubles
 import Testing
 
 /// Snapshots from web servers: whole, or not at all.

@@ -1,4 +1,5 @@
 import Keyspace
+import KeyspaceDoubles
 import LMDBStore
 import TestKit
 import Testing

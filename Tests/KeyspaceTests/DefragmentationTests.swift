@@ -1,5 +1,6 @@
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import LMDBStore
 import TestKit
 import Testing

@@ -1,5 +1,6 @@
 import EtcdProto
 import Keyspace
+import KeyspaceDoubles
 import LMDBStore
 import SwiftProtobuf
 

@@ -1,5 +1,6 @@
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import TestKit
 import Testing
 

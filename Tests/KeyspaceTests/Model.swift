@@ -1,6 +1,7 @@
 import EtcdProto
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import SwiftProtobuf
 
 /// The simplest keyspace that can be right: all rows in an array, searched from end to end.

@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import Keyspace
+import KeyspaceDoubles
 import LMDBStore
 import TestKit
 import Testing

@@ -1,6 +1,7 @@
 import EtcdProto
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import SwiftProtobuf
 import TestKit
 import Testing

@@ -4,6 +4,7 @@ import Member
 import Raft
 import Simulator
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -1,10 +1,12 @@
 import EtcdProto
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import Logging
 import Member
 import Raft
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import Testing
 

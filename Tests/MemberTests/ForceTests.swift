@@ -1,9 +1,11 @@
 import EtcdProto
 import Keyspace
+import KeyspaceDoubles
 import Logging
 import Member
 import Raft
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

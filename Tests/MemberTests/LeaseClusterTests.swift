@@ -5,6 +5,7 @@ import Member
 import Raft
 import Simulator
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

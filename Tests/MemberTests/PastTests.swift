@@ -1,8 +1,10 @@
 import EtcdProto
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import Member
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import TestKit
 import Testing

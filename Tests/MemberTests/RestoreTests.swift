@@ -1,9 +1,11 @@
 import EtcdProto
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import Member
 import Raft
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -1,11 +1,13 @@
 import EtcdProto
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import Logging
 import Member
 import Raft
 import Simulator
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import TestKit
 import Testing

@@ -1,10 +1,12 @@
 import EtcdProto
 import Foundation
 import Keyspace
+import KeyspaceDoubles
 import LMDBStore
 import Member
 import Raft
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -2,6 +2,7 @@ import EtcdProto
 import Member
 import Raft
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -3,6 +3,7 @@ import Foundation
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

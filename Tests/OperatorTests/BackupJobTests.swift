@@ -6,6 +6,7 @@ import Glibc
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import TestKit
 import Testing

@@ -5,6 +5,7 @@ import FoundationEssentials
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import Synchronization
 import TestKit

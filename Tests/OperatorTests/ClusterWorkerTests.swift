@@ -5,6 +5,7 @@ import NIOPosix
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Synchronization
 import Testing
 

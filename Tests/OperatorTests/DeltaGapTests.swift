@@ -4,6 +4,7 @@ import EtcdProto
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import TestKit
 import Testing

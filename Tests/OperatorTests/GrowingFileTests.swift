@@ -3,6 +3,7 @@ import Glibc
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

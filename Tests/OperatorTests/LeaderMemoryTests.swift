@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Testing
 
 /// Leaders and slow disks as a row of passes shows them.

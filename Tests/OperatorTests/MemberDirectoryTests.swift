@@ -2,6 +2,7 @@ import Foundation
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Testing
 
 /// What the executor checks before it restarts a member: its binary and its WAL.

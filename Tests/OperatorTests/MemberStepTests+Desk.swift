@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 
 extension MemberStepTests {
     /// A bootstrapped cluster of three of which all serve and the first leads, and perhaps a

@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Testing
 
 /// Steps that change a running cluster, and what may come between the decision and the request.

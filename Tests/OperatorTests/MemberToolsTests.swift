@@ -4,6 +4,7 @@ import NIOPosix
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Testing
 
 /// The renames that put directories back in their members' places, with death after each of them.

@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Synchronization
 import Testing
 

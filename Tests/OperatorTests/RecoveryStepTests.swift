@@ -3,6 +3,7 @@ import Operator
 import Planning
 import Raft
 import Storage
+import StorageDoubles
 import Synchronization
 import Testing
 

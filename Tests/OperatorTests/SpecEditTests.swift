@@ -2,6 +2,7 @@ import ClusterAPI
 import Glibc
 import Operator
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -3,6 +3,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

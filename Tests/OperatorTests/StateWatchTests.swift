@@ -1,6 +1,7 @@
 import ClusterAPI
 import Operator
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Testing
 
 /// What a worker reports when its disk or its cluster's database is full.

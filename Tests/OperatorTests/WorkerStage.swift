@@ -4,6 +4,7 @@ import Logging
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Synchronization
 import Testing
 

@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 import Synchronization
 
 /// A machine in memory: its disk, its members, an operator that plans and executes on them.

@@ -1,5 +1,6 @@
 import Glibc
 import Storage
+import StorageDoubles
 
 /// A program started by a test, and ended with it at the latest.
 final class ChildProcess {

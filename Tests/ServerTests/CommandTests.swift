@@ -2,9 +2,11 @@ import EtcdClient
 import EtcdProto
 import Glibc
 import Keyspace
+import KeyspaceDoubles
 import Member
 import Server
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

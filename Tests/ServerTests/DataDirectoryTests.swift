@@ -1,6 +1,7 @@
 import EtcdProto
 import Server
 import Storage
+import StorageDoubles
 import Testing
 
 extension RunningMembers {

@@ -1,5 +1,6 @@
 import Glibc
 import Storage
+import StorageDoubles
 
 /// A socket of the kind at which systemd listens for its services.
 final class DatagramSocket {

@@ -2,6 +2,7 @@ import EtcdClient
 import EtcdProto
 import NIOCore
 import Storage
+import StorageDoubles
 import Testing
 
 extension RunningMembers {

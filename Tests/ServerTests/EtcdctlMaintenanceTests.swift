@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import Server
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -3,10 +3,12 @@ import EtcdProto
 import Foundation
 import Glibc
 import Keyspace
+import KeyspaceDoubles
 import Member
 import Raft
 import Server
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import TestKit
 import Testing

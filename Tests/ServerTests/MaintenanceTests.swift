@@ -4,11 +4,13 @@ import EtcdProto
 import Foundation
 import GRPC
 import Keyspace
+import KeyspaceDoubles
 import Member
 import NIOCore
 import NIOPosix
 import Server
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 import TestKit
 import Testing

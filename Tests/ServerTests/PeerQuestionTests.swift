@@ -3,6 +3,7 @@ import EtcdProto
 import Foundation
 import GRPC
 import Keyspace
+import KeyspaceDoubles
 import LMDBStore
 import Member
 import NIOCore

@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import Server
 import Storage
+import StorageDoubles
 import Testing
 
 extension RunningMembers {

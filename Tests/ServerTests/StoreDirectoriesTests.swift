@@ -1,9 +1,11 @@
 import Keyspace
+import KeyspaceDoubles
 import LMDBStore
 import Member
 import Raft
 import Server
 import Storage
+import StorageDoubles
 import Testing
 
 /// The places of a keyspace, and a snapshot's rows taking the place of others.

@@ -1,5 +1,6 @@
 import Glibc
 import Storage
+import StorageDoubles
 
 /// A directory of a test, removed with the last reference.
 final class TemporaryDirectory: Sendable {

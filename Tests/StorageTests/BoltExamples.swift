@@ -1,4 +1,5 @@
 import Storage
+import StorageDoubles
 import TestKit
 
 /// A row of a bucket.

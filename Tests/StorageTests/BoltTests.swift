@@ -1,4 +1,5 @@
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

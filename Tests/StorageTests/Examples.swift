@@ -1,5 +1,6 @@
 import Raft
 import Storage
+import StorageDoubles
 import TestKit
 
 let walDirectory = "/data/member/wal"

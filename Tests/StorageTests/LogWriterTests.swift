@@ -1,5 +1,6 @@
 import Raft
 import Storage
+import StorageDoubles
 import Synchronization
 import TestKit
 import Testing

@@ -1,5 +1,6 @@
 import Raft
 import Storage
+import StorageDoubles
 import Testing
 
 /// A start after a crash: opens the log, checks it against the model, goes on with it.

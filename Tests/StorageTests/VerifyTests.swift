@@ -1,5 +1,6 @@
 import Raft
 import Storage
+import StorageDoubles
 import Testing
 
 /// The check of the last WAL segment that precedes a start of upstream etcd.

@@ -1,5 +1,6 @@
 import Raft
 import Storage
+import StorageDoubles
 import TestKit
 import Testing
 

@@ -1,5 +1,6 @@
 import Raft
 import Storage
+import StorageDoubles
 import TestKit
 
 /// What a member does to its log, made up: groups of batches with a sync each, now and then a new

@@ -2,7 +2,10 @@ import Testing
 
 /// What decides is pure, and a member's process carries no Foundation.
 @Suite struct PurityTests {
-    static let pure = ["Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Checksum"]
+    static let pure = [
+        "Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Checksum", "StorageDoubles",
+        "KeyspaceDoubles",
+    ]
     /// What must run the same every time: it has a port for logs, but nothing else from outside.
     static let deterministic = ["Chance", "Simulator"]
     /// The operator's own tasks, run by the world itself in a fixed order.

@@ -1,6 +1,7 @@
 import EtcdProto
 import FoundationEssentials
 import Keyspace
+import KeyspaceDoubles
 import Raft
 import SwiftProtobuf
 

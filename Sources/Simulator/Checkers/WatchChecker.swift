@@ -1,4 +1,5 @@
 import Keyspace
+import KeyspaceDoubles
 
 /// A watch as its client knows it, through all its connections: exactly the history of its keys, in
 /// order, whole revisions, nothing twice and nothing left out; and what is said about how far it

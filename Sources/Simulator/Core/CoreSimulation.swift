@@ -1,6 +1,7 @@
 import Chance
 import Raft
 import Storage
+import StorageDoubles
 
 /// A run of a world of bare consensus.
 final class CoreSimulation {

@@ -1,6 +1,7 @@
 import Chance
 import Raft
 import Storage
+import StorageDoubles
 
 /// A group of bare `RaftNode`s on simulated machines, network and time: with everything that
 /// members do not use, joint changes, leases, snapshots of any state, synchronous storage.

@@ -2,6 +2,7 @@ import Chance
 import Member
 import Raft
 import Storage
+import StorageDoubles
 
 // MARK: - The log
 extension Machine {

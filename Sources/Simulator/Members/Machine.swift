@@ -1,10 +1,12 @@
 import Chance
 package import EtcdProto
 import Keyspace
+import KeyspaceDoubles
 import Logging
 package import Member
 package import Raft
 package import Storage
+package import StorageDoubles
 
 /// A damaged log was opened, and holds something else than was synced.
 struct UnnoticedDamage: Error, CustomStringConvertible {

@@ -1,7 +1,9 @@
 import Chance
 import Keyspace
+import KeyspaceDoubles
 import Member
 import Storage
+import StorageDoubles
 
 /// A run of a world of members.
 final class MemberSimulation {

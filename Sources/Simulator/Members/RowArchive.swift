@@ -1,4 +1,5 @@
 package import Keyspace
+import KeyspaceDoubles
 
 /// The rows of one machine's backends, by numbers that stand for them on its disk; see `RowFile`.
 package final class RowArchive: @unchecked Sendable {  // because a world has one thread

@@ -1,5 +1,7 @@
 package import Keyspace
+import KeyspaceDoubles
 package import Storage
+import StorageDoubles
 
 /// A backend as LMDB is one, as far as crashes can tell: a commit is durable whole or not at all,
 /// and when it is depends on the disk.

@@ -1,6 +1,7 @@
 import Member
 import Raft
 import Storage
+import StorageDoubles
 
 /// A snapshot on its way from one machine to another: one `POST /raft/snapshot`.
 final class Transfer {

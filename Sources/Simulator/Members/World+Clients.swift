@@ -1,6 +1,7 @@
 import EtcdProto
 import FoundationEssentials
 package import Keyspace
+import KeyspaceDoubles
 package import Member
 import Raft
 import SwiftProtobuf

@@ -1,9 +1,11 @@
 import Chance
 import EtcdProto
 import Keyspace
+import KeyspaceDoubles
 import Member
 import Raft
 import Storage
+import StorageDoubles
 
 extension World: Sabotaged {
     var machineCount: Int { machines.count }

@@ -1,9 +1,11 @@
 import Chance
 import EtcdProto
 import Keyspace
+import KeyspaceDoubles
 import Member
 import Raft
-package import Storage
+import Storage
+package import StorageDoubles
 
 // MARK: - Starting and ending
 extension World {

@@ -1,9 +1,11 @@
 import Chance
 import EtcdProto
 import Keyspace
+import KeyspaceDoubles
 import Member
 import Raft
 import Storage
+import StorageDoubles
 
 // What `MemberLoop+Snapshots`, `SnapshotTransfer` and `SnapshotReceiver` do around a member. The
 // connection is like TCP: what is lost is sent again, and when nothing gets through for long, or

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Planning
 import Storage
+import StorageDoubles
 
 /// Somebody who reads the cluster's status now and then, and does what it and the runbook say where
 /// the operator may not help itself.

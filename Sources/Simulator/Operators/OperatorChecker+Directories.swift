@@ -1,6 +1,7 @@
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 
 /// What becomes of directories.
 extension OperatorChecker {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 
 /// Checks the operator's actions against the safety rules. The numbers in the names of its checks
 /// refer to the rules in Sources/Docs.docc/Safety.md.

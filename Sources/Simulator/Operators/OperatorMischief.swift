@@ -3,6 +3,7 @@ import Operator
 import Planning
 import Raft
 import Storage
+import StorageDoubles
 
 /// What happens to a world of the operator, as the schedule says.
 final class OperatorMischief {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 
 /// What there is of the cluster, in truth and as the operator tells it.
 extension OperatorWorld {

@@ -3,6 +3,7 @@ import Operator
 import Planning
 import Raft
 import Storage
+import StorageDoubles
 
 // Consensus of simulated members, by whole rounds: terms, votes and logs are as in Raft, and on the
 // disk; messages arrive at once or not at all.

@@ -2,6 +2,7 @@ import Chance
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 
 extension OperatorWorld {
     /// As a process table shows it.

@@ -1,6 +1,7 @@
 import Chance
 import Planning
 import Storage
+import StorageDoubles
 
 /// Voters that somebody adds to the operator's cluster by hand. Some start theirs and keep it
 /// running until they have removed it again; some never start it.

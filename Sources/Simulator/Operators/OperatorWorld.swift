@@ -4,6 +4,7 @@ import Logging
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 
 /// A machine on which the real operator works: its planner, its observer, its executor and its
 /// state files, on a disk that loses power, with simulated members and processes.

@@ -1,6 +1,7 @@
 import EtcdProto
 import Raft
 import Storage
+import StorageDoubles
 import SwiftProtobuf
 
 /// A simulated member while it runs: a real write-ahead log on the world's disk, and all that

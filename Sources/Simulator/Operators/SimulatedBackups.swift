@@ -2,6 +2,7 @@ import ClusterAPI
 import Operator
 import Planning
 import Storage
+import StorageDoubles
 
 /// Fetches what restores begin with, by the real `RestoreJob`, in a process of its own: it lives on
 /// when the operator dies.

@@ -1,6 +1,7 @@
 import Chance
 import Planning
 import Storage
+import StorageDoubles
 
 /// The disk as one run of the operator sees it: it may die at any change, and what it looks for may
 /// be out of reach.

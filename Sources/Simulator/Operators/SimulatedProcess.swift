@@ -1,4 +1,5 @@
 import Storage
+import StorageDoubles
 
 /// A process of the world that runs a member's program.
 final class SimulatedProcess {

@@ -3,6 +3,7 @@ import Operator
 import Planning
 import Raft
 import Storage
+import StorageDoubles
 
 /// The programs that work on data at rest, and where programs come from.
 struct SimulatedTools: RecoveryTools, ProgramStore {

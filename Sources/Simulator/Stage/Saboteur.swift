@@ -1,5 +1,6 @@
 import Chance
 import Storage
+import StorageDoubles
 
 /// A world as the saboteur sees it: machines in which something can be broken.
 protocol Sabotaged: AnyObject {

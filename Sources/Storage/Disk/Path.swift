@@ -9,7 +9,7 @@ package enum Path {
         return String(trimmed[..<slash])
     }
 
-    static func name(of path: String) -> String {
+    package static func name(of path: String) -> String {
         let trimmed = withoutTrailingSlash(path)
         guard let slash = trimmed.lastIndex(of: "/") else { return trimmed }
         return String(trimmed[trimmed.index(after: slash)...])
@@ -19,7 +19,7 @@ package enum Path {
         directory.hasSuffix("/") ? directory + name : directory + "/" + name
     }
 
-    static func withoutTrailingSlash(_ path: String) -> String {
+    package static func withoutTrailingSlash(_ path: String) -> String {
         var path = path
         while path.count > 1 && path.hasSuffix("/") {
             path.removeLast()

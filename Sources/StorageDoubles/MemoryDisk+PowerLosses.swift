@@ -1,3 +1,5 @@
+import Storage
+
 extension MemoryDisk {
     /// How finely the writes that were not synced are cut.
     package enum Grain: Hashable, Sendable {

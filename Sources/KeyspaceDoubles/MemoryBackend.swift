@@ -1,3 +1,5 @@
+package import Keyspace
+
 /// A backend in memory, for tests and the simulator.
 ///
 /// What it holds lives as long as the object, so opening a second keyspace on it is a restart.

@@ -1,3 +1,5 @@
+package import Storage
+
 /// A disk in memory that loses power.
 ///
 /// What was synced is kept apart from what was written: a file's content is durable after `sync` of

@@ -1,3 +1,5 @@
+import Storage
+
 extension MemoryDisk {
     /// How finely a power loss cuts what was being written.
     package enum Tear: Hashable, Sendable, CaseIterable {

@@ -1,3 +1,5 @@
+import Storage
+
 /// The files and directories of a `MemoryDisk`, as they are and as they would be without power.
 struct MemoryTree {
     /// A change of names that survives a power loss whole or not at all.
