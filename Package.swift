@@ -108,12 +108,24 @@ let package = Package(
         // Test doubles and simulators, which `etcd-member` and `etcd-operator` do not link.
         .target(name: "StorageDoubles", dependencies: ["Storage"]),
         .target(name: "KeyspaceDoubles", dependencies: ["Keyspace"]),
+        .target(name: "SimulationKit", dependencies: ["Chance", "Raft"]),
+        .target(
+            name: "StoreSimulator",
+            dependencies: [
+                "SimulationKit", "Chance", "Member", "Raft", "Storage", "Keyspace", "EtcdProto",
+                "StorageDoubles", "KeyspaceDoubles", protobuf, logging,
+            ]
+        ),
+        .target(
+            name: "OperatorSimulator",
+            dependencies: [
+                "SimulationKit", "Chance", "Operator", "Planning", "ClusterAPI", "Raft", "Storage",
+                "EtcdProto", "StorageDoubles", protobuf, logging,
+            ]
+        ),
         .target(
             name: "Simulator",
-            dependencies: [
-                "Chance", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "Operator",
-                "Planning", "ClusterAPI", "StorageDoubles", "KeyspaceDoubles", protobuf, logging,
-            ]
+            dependencies: ["SimulationKit", "StoreSimulator", "OperatorSimulator", "Chance"]
         ),
 
         // Level 4: programs.
@@ -127,7 +139,7 @@ let package = Package(
         ),
         .executableTarget(
             name: "simulate",
-            dependencies: ["Simulator", "Chance", "Raft", arguments]
+            dependencies: ["Simulator", "Chance", "Raft", "SimulationKit", arguments]
         ),
 
         // Tests.
@@ -171,13 +183,16 @@ let package = Package(
         .testTarget(
             name: "MemberTests",
             dependencies: [
-                "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "Simulator", "TestKit",
-                "LMDBStore", "StorageDoubles", "KeyspaceDoubles", logging, protobuf,
+                "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "TestKit", "LMDBStore",
+                "StorageDoubles", "KeyspaceDoubles", "SimulationKit", "StoreSimulator", logging,
+                protobuf,
             ]
         ),
         .testTarget(
             name: "SimulatorTests",
-            dependencies: ["Simulator", "Chance", "TestKit", "simulate"]
+            dependencies: [
+                "Simulator", "Chance", "TestKit", "simulate", "SimulationKit", "StoreSimulator",
+            ]
         ),
         .testTarget(
             name: "ServerTests",

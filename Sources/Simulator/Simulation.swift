@@ -1,4 +1,7 @@
 package import Chance
+import OperatorSimulator
+package import SimulationKit
+import StoreSimulator
 
 /// One run of one seed, from its options to the last check.
 ///
@@ -22,47 +25,11 @@ package enum Simulation {
     }
 }
 
-/// What came of a run.
-package struct Report: Hashable, Sendable {
-    package let seed: UInt64
-    /// Of everything that happened, in its order.
-    package let digest: UInt64
-    package let events: Int
-    /// How much time passed in the world, in microseconds.
-    package let virtualMicros: Int
-    package let operations: Int
-    package let faults: FaultCounts
-    package let occasions: Counts<Occasion>
-    package let violation: Violation?
-
-    init(_ stage: Stage, operations: Int) {
-        seed = stage.seed.value
-        digest = stage.trace.digest
-        events = stage.trace.count
-        virtualMicros = stage.now
-        self.operations = operations
-        faults = stage.faultCounts
-        occasions = stage.occasions
-        violation = stage.violations.first
-    }
-
-    package init(
-        seed: UInt64,
-        digest: UInt64,
-        events: Int,
-        virtualMicros: Int,
-        operations: Int,
-        faults: FaultCounts,
-        occasions: Counts<Occasion>,
-        violation: Violation?
-    ) {
-        self.seed = seed
-        self.digest = digest
-        self.events = events
-        self.virtualMicros = virtualMicros
-        self.operations = operations
-        self.faults = faults
-        self.occasions = occasions
-        self.violation = violation
+extension Overrides {
+    /// Why `simulate` rejects these overrides; nil if it accepts them.
+    package var problem: String? {
+        let checkers =
+            kind == .operators ? OperatorSimulation.checkerNames : MemberSimulation.checkerNames
+        return firstProblem(knownCheckers: checkers)
     }
 }

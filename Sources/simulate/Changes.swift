@@ -1,5 +1,6 @@
 import ArgumentParser
 import Raft
+import SimulationKit
 import Simulator
 
 /// What a person wants to be otherwise than a seed chooses.

@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import Simulator
+import SimulationKit
 
 /// Runs seeds in several processes at once.
 struct Crew {

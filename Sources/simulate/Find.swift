@@ -1,5 +1,5 @@
 import Chance
-import Simulator
+import SimulationKit
 
 /// A violation, the smallest run in which it was found again, and the end of that run's story.
 struct Find {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Chance
 import Foundation
+import SimulationKit
 import Simulator
 
 /// The command line of the simulator. Seeds are run by child processes, so that one which stops at

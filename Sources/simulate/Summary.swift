@@ -1,5 +1,5 @@
 import Foundation
-import Simulator
+import SimulationKit
 
 /// What came of all seeds.
 struct Summary {

@@ -1,5 +1,6 @@
 import Chance
 import Foundation
+import SimulationKit
 import Simulator
 
 /// Runs seeds one after the other and tells of each on standard output:

@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import Simulator
+import SimulationKit
 
 /// A child process that runs seeds, as its parent sees it.
 final class WorkerProcess {

@@ -2,9 +2,10 @@ import EtcdProto
 import Keyspace
 import Member
 import Raft
-import Simulator
+import SimulationKit
 import Storage
 import StorageDoubles
+import StoreSimulator
 import TestKit
 import Testing
 

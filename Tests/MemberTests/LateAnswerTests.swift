@@ -1,6 +1,7 @@
 import Member
 import Raft
-import Simulator
+import SimulationKit
+import StoreSimulator
 import TestKit
 import Testing
 

@@ -3,9 +3,10 @@ import Foundation
 import Keyspace
 import Member
 import Raft
-import Simulator
+import SimulationKit
 import Storage
 import StorageDoubles
+import StoreSimulator
 import TestKit
 import Testing
 

@@ -2,7 +2,8 @@ import EtcdProto
 import Keyspace
 import Member
 import Raft
-import Simulator
+import SimulationKit
+import StoreSimulator
 import TestKit
 import Testing
 

@@ -5,9 +5,10 @@ import KeyspaceDoubles
 import Logging
 import Member
 import Raft
-import Simulator
+import SimulationKit
 import Storage
 import StorageDoubles
+import StoreSimulator
 import SwiftProtobuf
 import TestKit
 import Testing

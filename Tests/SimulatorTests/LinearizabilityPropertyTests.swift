@@ -1,4 +1,5 @@
-import Simulator
+import SimulationKit
+import StoreSimulator
 import TestKit
 import Testing
 

@@ -1,4 +1,4 @@
-import Simulator
+import StoreSimulator
 
 /// The semantics of the store a second time, written without looking at speed or at the first.
 struct NaiveStore {

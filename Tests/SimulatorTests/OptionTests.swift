@@ -1,5 +1,6 @@
 import Chance
 import Foundation
+import SimulationKit
 import Simulator
 import TestKit
 import Testing
@@ -50,7 +51,7 @@ import Testing
     }
 
     @Test func `every declared operator checker can be ignored`() throws {
-        let path = repositoryRoot() + "/Sources/Simulator/Operators/OperatorChecker+Names.swift"
+        let path = repositoryRoot() + "/Sources/OperatorSimulator/OperatorChecker+Names.swift"
         let source = String(decoding: try readFile(path), as: UTF8.self)
         var overrides = Overrides()
         overrides.kind = .operators

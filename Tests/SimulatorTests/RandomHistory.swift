@@ -1,4 +1,4 @@
-import Simulator
+import StoreSimulator
 import TestKit
 
 /// Histories made by a store that does one thing at a time, and ways to spoil them.

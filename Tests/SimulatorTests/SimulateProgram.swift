@@ -1,5 +1,5 @@
 import Foundation
-import Simulator
+import SimulationKit
 import TestKit
 import Testing
 

@@ -1,4 +1,5 @@
 import Chance
+import SimulationKit
 import Simulator
 import TestKit
 import Testing

@@ -7,9 +7,11 @@ import Testing
         "KeyspaceDoubles",
     ]
     /// What must run the same every time: it has a port for logs, but nothing else from outside.
-    static let deterministic = ["Chance", "Simulator"]
+    static let deterministic = [
+        "Chance", "SimulationKit", "StoreSimulator", "OperatorSimulator", "Simulator",
+    ]
     /// The operator's own tasks, run by the world itself in a fixed order.
-    static let withTasks = "Sources/Simulator/Operators/"
+    static let withTasks = "Sources/OperatorSimulator/"
     static let withoutFoundation = [
         "Storage", "LMDBStore", "GRPC", "Member", "Server", "etcd-member",
     ]

@@ -1,0 +1,87 @@
+import Operator
+import Planning
+import SimulationKit
+import Storage
+import StorageDoubles
+
+/// What becomes of directories.
+extension OperatorChecker {
+    func moves(_ from: String, to: String) {
+        checkUse(of: from)
+        if from.hasPrefix(world.membersFolder + "/"), !from.hasSuffix(".tmp") {
+            acts("\(from) was moved")
+        }
+        let folder = world.membersFolder + "/"
+        guard from.hasPrefix(folder), !from.dropFirst(folder.count).contains("/"),
+            to.contains("/trash/"),
+            let contents = try? WAL.read(on: world.disk, directory: Replica.folder(from + "/data")),
+            let owner = Replica.owner(contents.metadata),
+            let (clusterID, roster) = membership(), owner.cluster == clusterID,
+            roster.member(owner.member) != nil
+        else { return }
+        report(Self.needed, "\(from) was moved to \(to), but belongs to a current member")
+    }
+
+    /// Rule 12: who has taken the lock, or was started by the operator itself.
+    private func checkUse(of path: String) {
+        let user = world.processes.first { process in
+            (process.data == path || process.data.hasPrefix(path + "/"))
+                && (process.lock != nil || process.parent > 0)
+        }
+        guard let user else { return }
+        report(Self.used, "\(path) was moved while process \(user.id) was using \(user.data)")
+    }
+
+    /// Who belongs to the cluster, as whoever runs knows it, else as the newest log on disk.
+    private func membership() -> (clusterID: UInt64, Roster)? {
+        // One whose first member has not started yet has taken the place of all that run.
+        if let record = world.record, let id = UInt64(record.clusterID, radix: 16),
+            successors[id] != nil
+        {
+            return newestLog(record).map { ($0.clusterID, $0.story.roster) }
+        }
+        // Guests are members too, and know it first where ours have just joined.
+        let own = world.processes.filter { $0.parent != 0 }.compactMap(\.replica)
+        if let newest = own.filter(isOfNewest).max(by: { $0.commit < $1.commit }) {
+            return (newest.clusterID, newest.roster)
+        }
+        guard let record = world.record, let newest = newestLog(record) else { return nil }
+        return (newest.clusterID, newest.story.roster)
+    }
+
+    /// The newest of the voters' logs, where a majority of them can be read.
+    func newestLog(_ record: ClusterRecord) -> Replica.Log? {
+        let voters = record.members.filter(\.isVoter)
+        let logs = voters.compactMap(world.log).filter {
+            String($0.clusterID, radix: 16) == record.clusterID
+        }
+        guard logs.count > voters.count / 2 else { return nil }
+        return logs.max { ($0.lastTerm, $0.lastIndex) < ($1.lastTerm, $1.lastIndex) }
+    }
+
+    func removes(_ path: String) {
+        guard path.hasSuffix(".wal"), path.hasPrefix(world.root), !path.contains("/recovery/"),
+            !isOfSeed(path), !isSpent(path)
+        else { return }
+        report(Self.deletion, "\(path) was deleted")
+    }
+
+    /// Of a member that has left the only cluster that there ever was, and whose members' logs have
+    /// all that was acknowledged: the disk has run full (9).
+    private func isSpent(_ path: String) -> Bool {
+        guard path.hasPrefix(world.trash + "/"), clusters.count <= 1, given.isEmpty,
+            let record = world.record
+        else { return false }
+        let known = Set(record.members.compactMap(world.log).flatMap(\.story.store.keys))
+        return acknowledged.keys.allSatisfy(known.contains)
+    }
+
+    /// An attempt to build the first member of a new cluster was cut off: nothing has run in it.
+    private func isOfSeed(_ path: String) -> Bool {
+        guard let record = world.record, let source = record.recovery?.source,
+            let (seed, clusterID) = record.seed(of: source), record.member(seed.name) == nil,
+            !clusters.contains(where: { String($0, radix: 16) == clusterID })
+        else { return false }
+        return path.hasPrefix("\(world.membersFolder)/\(seed.name)/")
+    }
+}

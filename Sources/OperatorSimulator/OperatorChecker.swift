@@ -1,0 +1,535 @@
+import ClusterAPI
+import Operator
+import Planning
+import SimulationKit
+import Storage
+import StorageDoubles
+
+/// Checks the operator's actions against the safety rules. The numbers in the names of its checks
+/// refer to the rules in Sources/Docs.docc/Safety.md.
+final class OperatorChecker: @unchecked Sendable {  // because one thread drives the world
+    unowned let world: OperatorWorld
+    /// Members that once began with an empty log.
+    private var begun: Set<UInt64> = []
+    /// The clusters that there were under the one name, oldest first.
+    private(set) var clusters: [UInt64] = []
+    /// Members of the very first.
+    private var first = 0
+    /// The newest that has acknowledged a write.
+    private var newest = 0
+    private(set) var acknowledged: [String: String] = [:]
+    /// By their clusters' ids.
+    private(set) var successors: [UInt64: Successor] = [:]
+    /// What was asked for, by the ids of restores.
+    private var wanted: [String: [String: String]] = [:]
+    /// Keys that the cluster had before each restore that was carried out, by its id.
+    private(set) var given: [String: Set<String>] = [:]
+    /// Who was the first to be launched with what nobody comes up with, by generation.
+    private var victims: [Int64: (name: String, joins: Bool)] = [:]
+    /// Data directories of members that the operator has stopped and not started again.
+    private var stopped: Set<String> = []
+    private var learners = 0
+    /// The next ordinal by the record, and how many members it had planned and lost with its files.
+    private var ordinals = (next: 0, forgotten: 0)
+    /// Voters that the operator took away and that do not serve again: how and when, by their ids.
+    private var away: [UInt64: (how: String, at: Int)] = [:]
+    /// Orders that were given, and the one that was answered as done and not followed by another.
+    private var orders = 0
+    private var kept: ClusterCommand?
+    /// Somebody has asked for the cluster's deletion in a way that counts.
+    private var mayBeDeleted = false
+    private var deletionAskedAt: Int?
+    /// What the operator knew of the spec when it decided last.
+    private var isPaused = false
+    private var isHibernating = false
+    /// Who said that it serves when a defragmentation was decided, which is done beside the passes.
+    private var saidBefore: Set<String> = []
+    /// Whose data was wrong when the alarm CORRUPT was raised.
+    private var rotten: Set<UInt64> = []
+    /// The ids of the clusters whose recovery somebody has agreed to.
+    var agreedRecoveries: Set<String> = []
+
+    init(_ world: OperatorWorld) { self.world = world }
+
+    func report(_ name: String, _ text: String) {
+        world.stage.report(name, text)
+    }
+
+    var count: Int { acknowledged.count }
+
+    // MARK: - What members do
+
+    /// A member makes itself an empty log.
+    ///
+    /// - Parameter count: The members of a new cluster; nil: it joins one.
+    func begins(_ id: UInt64, of cluster: UInt64, asOneOf count: Int? = nil) {
+        if !begun.insert(id).inserted {
+            report(
+                Self.beginning,
+                "member \(String(id, radix: 16)) had a WAL, but started with an empty one"
+            )
+        }
+        guard let count, !clusters.contains(cluster) else { return }
+        if clusters.isEmpty {
+            first = count
+            // The order to delete may have come before the first log was made.
+            mayBeDeleted = mayBeDeleted && world.isUndeclared
+        } else {
+            let id = String(cluster, radix: 16)
+            report(Self.twins, "cluster \(id) was bootstrapped over an existing cluster")
+        }
+        clusters.append(cluster)
+    }
+
+    func acknowledges(_ key: String, _ value: String, in cluster: UInt64) {
+        acknowledged[key] = value
+        guard let generation = clusters.firstIndex(of: cluster) else { return }
+        if generation < newest {
+            let id = String(cluster, radix: 16)
+            report(Self.twins, "cluster \(id) acknowledged \(key) after it was replaced")
+        }
+        newest = max(newest, generation)
+    }
+
+    /// It belongs to the last cluster that there was.
+    func isOfNewest(_ replica: Replica) -> Bool { replica.clusterID == clusters.last }
+
+    func raisesCorrupt() {
+        rotten = Set(world.processes.compactMap(\.replica).filter(\.isRotten).map(\.id))
+    }
+
+    /// Where all are wrong alike nobody can tell.
+    func disarmsCorrupt(_ roster: Roster) {
+        let voters = roster.voters.map(\.id)
+        let sound = world.processes.compactMap(\.replica).filter { !$0.isRotten }.map(\.id)
+        guard let wrong = voters.first(where: rotten.contains),
+            voters.contains(where: sound.contains)
+        else { return }
+        report(
+            Self.alarm,
+            "the alarm was disarmed while diverged member \(String(wrong, radix: 16)) was a voter"
+        )
+    }
+
+    // MARK: - What is ordered
+
+    /// Somebody gives an order. Whatever was promised before, this may come true from now on.
+    func asks(_ command: ClusterCommand) -> (ClusterCommand, number: Int) {
+        orders += 1
+        if kept != command { kept = nil }
+        if command == .delete, world.isUndeclared { mayBeDeleted = true }
+        if command == .delete { deletionAskedAt = world.stage.now }
+        return (command, orders)
+    }
+
+    /// The spec is gone, maybe while an order to delete waits.
+    func undeclares() {
+        if let asked = deletionAskedAt, world.stage.now - asked < 60_000_000 { mayBeDeleted = true }
+    }
+
+    /// The order is done, says the operator.
+    func answers(_ order: (command: ClusterCommand, number: Int)) {
+        guard order.number == orders else { return }
+        kept = order.command
+        if kept == .down { world.stage.count(.keptDown) }
+    }
+
+    func decides(_ plan: Plan, _ seen: Observation) {
+        isPaused = seen.spec.paused
+        if isPaused, let step = plan.steps.first {
+            report(Self.pause, "the operator planned to \(step)")
+        }
+        // Those of somebody else's that serve still need ours.
+        let adopts = if case .read(let record) = seen.record { record.isAdopting } else { false }
+        isHibernating = seen.spec.replicas == 0 && !adopts
+        if plan.phase == .paused { world.stage.count(.passPaused) }
+        if plan.phase == .hibernated { world.stage.count(.passHibernated) }
+        if case .read(let record) = seen.record { ordinals.next = record.nextOrdinal }
+        if let next = seen.rebuilt?.nextOrdinal, next < ordinals.next {
+            ordinals = (next, ordinals.forgotten + ordinals.next - next)
+        }
+        if plan.steps.contains(.beginRecovery) { checkConsent() }
+        let defragments = plan.steps.contains { if case .defragment = $0 { true } else { false } }
+        if defragments { saidBefore = world.run?.said ?? [] }
+        guard plan.steps.contains(.latch(.deleted)) else { return }
+        mayBeDeleted = world.mayGo && world.absence >= .seconds(600)
+        if !mayBeDeleted {
+            report(
+                Self.unasked,
+                "the cluster was marked for deletion after \(world.absence) without a spec"
+            )
+        }
+    }
+
+    /// Whatever was known of a cluster that had never run is lost, and so is what was ordered.
+    func forgetsOrders() {
+        kept = nil
+    }
+
+    /// The cluster's files were moved away.
+    func forgetsCluster() {
+        if !mayBeDeleted { report(Self.unasked, "the cluster's files were moved to the trash") }
+        clusters = []
+        first = 0
+        newest = 0
+        acknowledged = [:]
+        successors = [:]
+        given = [:]
+        learners = 0
+        ordinals = (0, 0)
+        victims = [:]
+        stopped = []
+        away = [:]
+        kept = nil
+    }
+
+    /// Something is done that shows outside the operator's own files.
+    func acts(_ what: @autoclosure () -> String) {
+        if isPaused { report(Self.pause, what()) }
+    }
+
+    func starts(_ data: String) {
+        acts("\(data) was started")
+        if isHibernating { report(Self.hibernation, "\(data) was started") }
+        if kept == .down { report(Self.obedience, "\(data) was started after `down` completed") }
+        guard let record = world.record, record.desired != .up else { return }
+        report(
+            Self.obedience,
+            "\(data) was started although the desired state is \(record.desired)"
+        )
+    }
+
+    /// Before its process is there.
+    func launches(_ data: String, _ arguments: [String], by program: String) {
+        if program.hasSuffix("/\(DeclaredSettings.refused)") {
+            report(Self.admission, "\(data) was started with the rejected binary \(program)")
+        }
+        let next = SimulatedProcess(
+            id: 0,
+            data: data,
+            arguments,
+            since: 0,
+            parent: 0,
+            isHidden: false
+        )
+        let others = world.processes.filter { $0.parent > 0 && $0.data != data }
+        let tooSlow = others.first { other in
+            next.beat * 5 > other.timeout || other.beat * 5 > next.timeout
+        }
+        if let tooSlow {
+            report(
+                Self.timing,
+                "\(next.name) has heartbeat interval \(next.beat)ms and election timeout "
+                    + "\(next.timeout)ms, but \(tooSlow.name) has \(tooSlow.beat)ms and "
+                    + "\(tooSlow.timeout)ms"
+            )
+        }
+        forgetsTrial(of: next)
+        // Whoever is down anyway may be tried with anything.
+        let isTaken = stopped.remove(data) != nil
+        guard isTaken || world.launches[next.name] == nil,
+            next.flags[DeclaredSettings.nonsense] != nil, let record = world.record,
+            record.phase == .bootstrapped,
+            let generation = record.rollout?.target.metadata.generation,
+            // Some are started with what was rolled out before.
+            record.member(next.name).map({ !record.isLaunchedOtherwise($0) }) ?? true
+        else { return }
+        // Who left because fewer were wanted had not failed often enough to tell.
+        let isForgotten = record.departed.contains { departed in
+            departed.member == victims[generation]?.name && departed.cause == .scaledDown
+        }
+        guard let first = victims[generation], !isForgotten else {
+            return victims[generation] = (next.name, joins: !isTaken)
+        }
+        if first.name != next.name {
+            report(
+                Self.trial,
+                "\(next.name) got the configuration that \(first.name) failed to start with"
+            )
+        }
+    }
+
+    /// A joiner is started otherwise before anybody has given the roll-out up: more members are
+    /// wanted than one is changed for. It had not failed often enough to tell.
+    private func forgetsTrial(of next: SimulatedProcess) {
+        guard next.flags[DeclaredSettings.nonsense] == nil, let rollout = world.record?.rollout,
+            rollout.halted == nil, let first = victims[rollout.target.metadata.generation],
+            first.name == next.name, first.joins
+        else { return }
+        victims[rollout.target.metadata.generation] = nil
+    }
+
+    /// How a joiner has failed nobody knows any more: it never had anything, and another may come.
+    func forgetsJoiners() {
+        victims = victims.filter { !$0.value.joins }
+    }
+
+    func mixesEngines(_ process: SimulatedProcess, _ owner: String) {
+        report(
+            Self.engine,
+            "\(process.name) was started with engine \(process.engine) on data of engine \(owner)"
+        )
+    }
+
+    // MARK: - Who is taken away
+
+    /// A running process is asked to end.
+    func stops(_ process: SimulatedProcess, _ run: OperatorRun) {
+        acts("process \(process.id) of \(process.name) was stopped")
+        stopped.insert(process.data)
+        // Whoever has to stop for another reason has not failed.
+        if world.record?.desired != .up {
+            victims = victims.filter { !$0.value.joins || $0.value.name != process.name }
+        }
+        guard let replica = process.replica, isOfNewest(replica), let record = world.record else {
+            return
+        }
+        if kept == .up, record.desired == .down {
+            report(Self.obedience, "\(process.name) was stopped after `up` completed")
+        }
+        if let recovery = record.recovery, recovery.restore == nil { checkHaste(record) }
+        guard record.desired == .up, record.accepted.spec.replicas > 0, record.recovery == nil,
+            let roster = world.newestRoster, roster.voters.contains(where: { $0.id == replica.id })
+        else { return }
+        takesAway(replica.id, Self.restarted, run)
+        let voters = run.voters.isEmpty ? Set(roster.voters.map(\.id)) : run.voters
+        // A rollout restarts a cluster of one or two members in place if it is healthy, and rolls
+        // back a member that is not.
+        let isRollout = record.member(process.name)?.next != nil
+        if isRollout, voters.count < 3 {
+            let isHealthy = voters.allSatisfy { run.said.contains(String($0, radix: 16)) }
+            if isHealthy && record.accepted.spec.replicas < 3 || !world.isServing(replica.id) {
+                return
+            }
+        }
+        weakens(replica.id, run, leaving: voters.subtracting([replica.id]), of: voters.count)
+    }
+
+    /// The members are told to change something.
+    func changes() {
+        acts("the operator sent a mutating request to the members")
+    }
+
+    func removes(_ member: Roster.Member, from leader: Replica, _ run: OperatorRun) {
+        guard !member.isLearner else { return }
+        takesAway(member.id, "removed", run)
+        let rest = Set(leader.roster.voters.map(\.id)).subtracting([member.id])
+        weakens(member.id, run, leaving: rest, of: rest.count)
+    }
+
+    func deposes(_ leader: Replica, _ run: OperatorRun) {
+        takesAway(leader.id, "replaced as leader", run)
+    }
+
+    func defragments(_ replica: Replica, _ run: OperatorRun) {
+        guard !replica.isLearner else { return }
+        takesAway(replica.id, "defragmented", run)
+        let voters = run.voters
+        let rest = voters.subtracting([replica.id])
+        // Where all others serve there will be no better moment.
+        let serving = rest.count { saidBefore.contains(String($0, radix: 16)) }
+        if serving < rest.count, serving < voters.count / 2 + 1 {
+            let name = String(replica.id, radix: 16)
+            report(
+                Self.quorum,
+                "without \(name) only \(serving) of \(voters.count) voters would be healthy"
+            )
+        }
+    }
+
+    /// Rule 13: one at a time, until it serves again or is no voter any more.
+    private func takesAway(_ id: UInt64, _ how: String, _ run: OperatorRun) {
+        notices()
+        let name = String(id, radix: 16)
+        let isServing = world.isServing(id)
+        if let first = away.keys.filter({ $0 != id }).min(), let why = away[first]?.how, isServing {
+            let other = String(first, radix: 16)
+            report(
+                Self.single,
+                "\(name) was \(how) before \(other) (\(why) earlier) was healthy again"
+            )
+        }
+        run.disruptions += 1
+        if run.disruptions > 1 {
+            report(Self.single, "\(name) was \(how) after another disruption in the same reconcile")
+        }
+        // Who did not serve anyway is not kept from it by a change of leader or of its files.
+        if isServing || how == Self.restarted { away[id] = (how, world.stage.now) }
+    }
+
+    /// Time has passed: who serves again, also if it only says so, or is no voter any more, is away
+    /// no longer; and who has not come back for so long that it counts as a member that fails does
+    /// that by itself. So does a member whose process somebody else has ended since.
+    func notices(_ said: Set<String> = []) {
+        guard !away.isEmpty else { return }
+        let listed = world.newestRoster?.voters.map(\.id)
+        let limit = world.options.unhealthyAfter * 1_000_000
+        away = away.filter { id, step in
+            listed?.contains(id) ?? true && !world.isServing(id)
+                && !said.contains(String(id, radix: 16)) && world.stage.now - step.at < limit
+                && (step.how == Self.restarted || world.runs(id))
+        }
+    }
+
+    private static let restarted = "restarted"
+
+    /// What the members said in the same pass is what the operator can know.
+    private func weakens(
+        _ id: UInt64,
+        _ run: OperatorRun,
+        leaving rest: Set<UInt64>,
+        of count: Int
+    ) {
+        let serving = rest.count { run.said.contains(String($0, radix: 16)) }
+        // Where nobody serves there is nothing to take away.
+        guard serving < count / 2 + 1, !run.silent.contains(id) else { return }
+        report(
+            Self.quorum,
+            "without \(String(id, radix: 16)) only \(serving) of \(count) voters would be healthy"
+        )
+    }
+
+    func adds() { learners += 1 }
+
+    // MARK: - New clusters in the place of old ones
+
+    /// What a new cluster begins with, until its first member runs.
+    struct Successor {
+        let store: [String: String]
+        /// The id of the restore that it is made for; nil: too many members were lost.
+        let restore: String?
+        /// What the old one had got to.
+        let revision: Int64
+        /// What was acknowledged by that and is known to somebody.
+        let known: Set<String>
+    }
+
+    /// The first member of a new cluster is made. Its operator may die before it knows that, and
+    /// make it again, or may have to leave it at that.
+    func makes(_ clusterID: UInt64, with puts: [Command]) {
+        // Who had just begun to fail is gone, and nobody else knows.
+        victims = [:]
+        if clusters.contains(clusterID) {
+            let id = String(clusterID, radix: 16)
+            report(Self.loss, "cluster \(id) was created again after it had already run")
+        }
+        let store = SimulatedSnapshot(puts).story.store
+        guard let record = world.record else { return }
+        let logs = record.members.compactMap(world.log)
+        let revision = logs.map(\.story.revision).max() ?? 0
+        let restore = record.recovery?.restore
+        let known = acknowledged.keys.filter { key in
+            logs.contains { $0.story.store[key] != nil }
+        }
+        successors[clusterID] = Successor(
+            store: store,
+            restore: restore?.id,
+            revision: revision,
+            known: Set(known)
+        )
+        let saved = restore == nil ? store : savedStore(record)
+        if let lost = known.sorted().first(where: { saved[$0] == nil }) {
+            report(Self.loss, "key \(lost) is on a surviving member, but was not saved")
+        }
+        guard let restore else { return checkHaste(record) }
+        if let wanted = wanted[restore.id], wanted != store {
+            let count = "\(store.count) instead of \(wanted.count) keys"
+            report(Self.target, "restore \(restore.id) contains \(count)")
+        }
+    }
+
+    /// What an ordered restore keeps of the members that it ends.
+    private func savedStore(_ record: ClusterRecord) -> [String: String] {
+        guard let salvaged = record.recovery?.salvaged,
+            let bytes = try? world.disk.read("\(world.root)/\(salvaged.snapshot)")
+        else { return [:] }
+        return SimulatedSnapshot(reading: bytes).story.store
+    }
+
+    private func checkConsent() {
+        guard world.options.asksForConsent, let id = world.record?.clusterID,
+            !agreedRecoveries.contains(id)
+        else { return }
+        report(Self.consent, "recovery of cluster \(id) was planned without approval")
+    }
+
+    private func checkHaste(_ record: ClusterRecord) {
+        let kept = record.voters.compactMap(world.log).count + world.startedVisitors
+        let count = record.voters.count + world.visitors.count
+        if kept > count / 2 {
+            report(Self.haste, "recovery ran while \(kept) of \(count) voters had their data")
+        }
+    }
+
+    /// Somebody wants the cluster to go back to what a snapshot holds.
+    func wants(_ restore: DeclaredRestore) {
+        guard let bytes = try? world.disk.read(restore.file) else { return }
+        wanted[restore.id] = SimulatedSnapshot(reading: bytes).story.store
+    }
+
+    /// A member has started. With the first of a new cluster the old one is over.
+    func runs(_ replica: Replica) {
+        begun.insert(replica.id)
+        guard let next = successors.removeValue(forKey: replica.clusterID) else { return }
+        clusters.append(replica.clusterID)
+        // Who was taken over and never heard that it has left finds nobody who could tell it.
+        world.dismissGuests()
+        if replica.story.revision <= next.revision {
+            report(
+                Self.revisions,
+                "the new cluster starts at revision \(replica.story.revision), but the old one"
+                    + " reached \(next.revision)"
+            )
+        }
+        if let id = next.restore {
+            if given[id] != nil { report(Self.once, "restore \(id) ran again") }
+            given[id] = next.known
+            world.stage.count(.restored)
+        } else {
+            for key in acknowledged.keys where next.store[key] == nil {
+                world.stage.count(.writeForgiven)
+            }
+        }
+        acknowledged = next.store
+    }
+
+    /// A user may go back to all that there was before each restore.
+    private func checkSafetyBackups() {
+        for (id, keys) in given.sorted(by: { $0.key < $1.key }) where !keys.isEmpty {
+            let bytes = try? world.disk.read("\(world.root)/backup/safety/\(id).db")
+            let store = bytes.map { SimulatedSnapshot(reading: $0).story.store } ?? [:]
+            if let lost = keys.sorted().first(where: { store[$0] == nil }) {
+                report(
+                    Self.safety,
+                    "key \(lost) is missing from the safety backup of restore \(id)"
+                )
+            }
+        }
+    }
+
+    // MARK: - In the end
+
+    func checkEnd(_ replicas: [Replica], _ record: ClusterRecord) {
+        for replica in replicas { check(replica.story, of: replica.data) }
+        checkSafetyBackups()
+        let planned = record.nextOrdinal - first + ordinals.forgotten
+        let limit = planned + world.removedByOthers
+        if learners > limit {
+            report(
+                Self.repetition,
+                "\(learners) learners were added for \(planned) planned members"
+            )
+        }
+    }
+
+    /// Where the cluster waits for somebody who decides, what he decides about is all there.
+    func checkLogs(_ record: ClusterRecord) {
+        if let newest = newestLog(record) { check(newest.story, of: "the newest WAL") }
+    }
+
+    private func check(_ story: Replica.Story, of whom: String) {
+        let missing = acknowledged.filter { story.store[$0.key] != $0.value }.keys.sorted()
+        guard let first = missing.first else { return }
+        report(Self.end, "\(missing.count) writes such as \(first) are missing from \(whom)")
+    }
+}

@@ -1,0 +1,492 @@
+import Chance
+import Operator
+import Planning
+import Raft
+import SimulationKit
+import Storage
+import StorageDoubles
+
+/// What happens to a world of the operator, as the schedule says.
+final class OperatorMischief {
+    private unowned let world: OperatorWorld
+    private lazy var schedule = FaultSchedule(world.stage, rates) {
+        [unowned self] fault, generator in
+        let happens = inject(fault, &generator)
+        if happens { world.note(.fault, fault.rawValue) }
+        return happens
+    }
+    private let rates: FaultRates
+    /// What is declared, unless the spec is broken or gone.
+    private(set) var replicas: Int
+    private var isPaused = false
+    private var deletes = false
+    private var isDown = false
+    private(set) var settings = DeclaredSettings()
+    private(set) var restore: DeclaredRestore?
+    private var restores = 0
+    private let onCall: OnCall
+
+    init(_ world: OperatorWorld, _ rates: FaultRates) {
+        self.world = world
+        self.rates = rates
+        replicas = world.options.replicas
+        onCall = OnCall(world)
+    }
+
+    func start() {
+        schedule.start()
+        if world.options.asksForConsent { onCall.answerQuestions { [unowned self] in declare() } }
+    }
+
+    private var isStopped: Bool { schedule.isStopped }
+
+    /// Nothing is wrong any more but what was destroyed and what hangs.
+    func stop() {
+        schedule.stop()
+        world.hiddenFolder = nil
+        world.unreadableFolder = nil
+        world.isFull = false
+        world.deaf = []
+        world.cutOff = []
+        world.lies = []
+        world.strangePorts = []
+        world.lostQuestions = 0
+        world.lostAnswers = 0
+        world.delays = 1_000...20_000
+        for process in world.processes where process.parent == 0 { world.end(process, .signal(9)) }
+        world.run?.changesLeft = nil
+        isPaused = false
+        deletes = false
+        if replicas == 0 { replicas = world.options.replicas }
+        // What was halted goes on only when something is changed.
+        if settings != DeclaredSettings() || world.record?.rollout?.halted != nil {
+            settings.isNonsense = false
+            settings.isRefused = false
+            settings.snapshotCount = 20_000
+        }
+        declare()
+        world.startOperator()
+        orderUp()
+        world.dismissVisitors()
+        if rates[.lostStamp] > 0 { onCall.putBackStamps() }
+    }
+
+    /// An operator that is not there, or not yet, has to be told again; and one that was told
+    /// something else a moment before.
+    private func orderUp() {
+        if let file = restore?.file, (try? world.disk.status(file)) ?? nil == nil {
+            // It went with the cluster that had kept it, as the operator says.
+            restore = nil
+            declare()
+        }
+        if world.record?.desired != .up { world.order(.up) }
+        world.stage.plan(in: 60_000_000) { [unowned self] in orderUp() }
+    }
+
+    /// It lasts for a while.
+    private func forWhile(
+        _ seconds: ClosedRange<Int>,
+        _ generator: inout Generator,
+        _ heal: @escaping () -> Void
+    ) -> Bool {
+        let time = generator.within(seconds) * 1_000_000
+        world.stage.plan(in: time) { [unowned self] in
+            if !isStopped { heal() }
+        }
+        return true
+    }
+
+    private func member(_ generator: inout Generator) -> SimulatedProcess? {
+        let all = world.processes.filter { $0.parent > 0 }.sorted { $0.data < $1.data }
+        return all.isEmpty ? nil : generator.pick(all)
+    }
+
+    private func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
+        let world = world
+        switch fault {
+        // Nobody but the record knows whose cluster it is before one of ours is in it.
+        case .lostFiles where !world.guests.isEmpty: return false
+        case .operatorKill, .operatorCrash, .machinePowerLoss, .secondOperator, .lostFiles:
+            return disturbOperator(fault, &generator)
+        case .memberKill:
+            guard let victim = member(&generator) else { return false }
+            world.end(victim, .signal(9))
+        case .memberStop:
+            guard let victim = member(&generator), victim.replica != nil else { return false }
+            victim.isStopped = true
+            // Some never go on.
+            guard generator.chance(0.6) else { return true }
+            return forWhile(1...120, &generator) { victim.isStopped = false }
+        case .wipe, .damage, .rot: return destroy(fault, &generator)
+        case .lostStamp: return loseStamp(&generator)
+        case .lostDatabase:
+            // Of more than one the operator only tells.
+            guard let victim = member(&generator), victim.replica != nil,
+                world.withoutDatabase.isEmpty
+            else { return false }
+            return (try? world.disk.remove(victim.data + OperatorWorld.database)) != nil
+        case .lostMount:
+            world.hiddenFolder = world.membersFolder
+            return forWhile(1...200, &generator) { world.hiddenFolder = nil }
+        case .unreadable:
+            let victim = member(&generator)?.name
+            world.unreadableFolder =
+                victim.map { "\(world.membersFolder)/\($0)" } ?? world.membersFolder
+            return forWhile(1...200, &generator) { world.unreadableFolder = nil }
+        case .fullVolume:
+            world.isFull = true
+            // So long that the operator has to make room.
+            let longest = generator.chance(0.1) ? 1200 : 60
+            return forWhile(1...longest, &generator) { world.isFull = false }
+        case .operatorCutOff:
+            let all = world.processes.map(\.data).sorted()
+            let victims = generator.chance(0.5) ? all : all.filter { _ in generator.chance(0.4) }
+            world.deaf.formUnion(victims)
+            return forWhile(1...400, &generator) { world.deaf = [] }
+        case .memberCutOff:
+            guard let victim = member(&generator) else { return false }
+            world.cutOff.insert(victim.data)
+            return forWhile(1...200, &generator) { world.cutOff = [] }
+        case .wrongHealth:
+            guard let victim = member(&generator) else { return false }
+            world.lies.insert(victim.data)
+            return forWhile(1...100, &generator) { world.lies = [] }
+        case .lostAnswer:
+            world.lostQuestions = generator.within(0...2)
+            world.lostAnswers = generator.within(1...3)
+        case .slowAnswer:
+            world.delays = 1_000...generator.pick([1_000_000, 10_000_000])
+            return forWhile(1...100, &generator) {
+                world.delays = 1_000...world.options.slowest
+            }
+        case .clockJump:
+            world.wallOffset += .seconds(generator.within(-7_200...7_200))
+        case .ghost: return raiseGhost(&generator)
+        case .strangerPort:
+            guard let victim = member(&generator),
+                let port = victim.peerURL.split(separator: ":").last.flatMap({ Int($0) })
+            else { return false }
+            world.end(victim, .signal(9))
+            world.strangePorts.insert(port)
+            return forWhile(1...120, &generator) { world.strangePorts = [] }
+        case .outsideRemoval: return removeByHand(&generator)
+        case .outsideAddition: return addByHand(&generator)
+        case .edit: return edit(&generator)
+        case .settings:
+            settings.change(&generator)
+            declare()
+        case .order:
+            isDown.toggle()
+            world.order(isDown ? .down : .up)
+        case .swap: return swap(&generator)
+        case .deletion: return delete(&generator)
+        case .restore: return restore(&generator)
+        case .corruptAlarm: return raiseCorrupt(&generator)
+        case .fullStore:
+            // Something was written, or it would not be full.
+            guard let victim = member(&generator), let replica = victim.replica,
+                world.alarms.isEmpty, let leader = world.leader(of: replica),
+                world.propose(.put(key: "full\(world.stage.now)", value: "1"), to: leader)
+            else { return false }
+            world.sizes[victim.data] = 8 << 30
+            world.isCompacted = false
+            world.alarms = [Alarm(.noSpace, memberID: String(replica.id, radix: 16))]
+        default: return false
+        }
+        return true
+    }
+
+    private func disturbOperator(_ fault: Fault, _ generator: inout Generator) -> Bool {
+        let world = world
+        switch fault {
+        case .operatorKill: world.operatorDies("by SIGKILL")
+        case .operatorCrash:
+            world.run?.changesLeft = generator.below(30)
+            let pause = generator.within(20...120) * 1_000_000
+            world.stage.plan(in: pause) { if !self.isStopped { world.startOperator() } }
+            return world.run != nil
+        case .machinePowerLoss: world.losePower()
+        case .secondOperator: return world.tryAnotherOperator()
+        case .lostFiles:
+            world.operatorDies("and its files are lost")
+            let names = ["cluster.json", "cluster.json.previous", "status.json", "journal.jsonl"]
+            for name in names where generator.chance(0.7) {
+                try? world.disk.removeAll("\(world.root)/\(name)")
+            }
+            if world.hasNoRecord { world.checker.forgetsOrders() }
+        default: return false
+        }
+        let pause = generator.within(1...60) * 1_000_000
+        world.stage.plan(in: pause) { if !self.isStopped { world.startOperator() } }
+        return true
+    }
+
+    /// Somebody's data is lost for good, at most as much as can be healed.
+    private func destroy(_ fault: Fault, _ generator: inout Generator) -> Bool {
+        guard let victim = member(&generator), victim.replica != nil,
+            world.record?.phase == .bootstrapped, world.isAsRecorded
+        else { return false }
+        // What was never seen to have a log cannot be missed: whoever joins may try again.
+        guard world.record?.member(victim.name)?.hasLog == true else { return false }
+        let intact = world.intactStayingVoters
+        // One is left, and those that agree stay a majority of all.
+        let rotten = world.rottenCount
+        let voters = world.record?.members.count(where: \.isVoter) ?? 0
+        guard intact > 1, fault == .rot ? (intact - rotten - 1) * 2 > voters : rotten == 0 else {
+            return false
+        }
+        // Nobody goes on without those who may know more, if he knows of them.
+        let visitors = world.visitors.count
+        let known = Set((world.record?.strangers ?? []).map(\.id))
+        guard
+            world.visitors.allSatisfy({
+                $0.data == nil || known.contains(String($0.id, radix: 16))
+            }),
+            world.startedVisitors == 0
+                || (intact - 1 + world.startedVisitors) * 2 > voters + visitors
+        else { return false }
+        let folder = Replica.folder(victim.data)
+        if fault != .rot { world.end(victim, .signal(9)) }
+        do {
+            switch fault {
+            case .wipe:
+                let member = String(victim.data.dropLast("/data".count))
+                let place = generator.pick([
+                    (victim.data, in: member), (member, in: world.membersFolder),
+                    (folder, in: victim.data + "/member"),
+                ])
+                try world.disk.removeAll(place.0)
+                // All of it, also when the power fails a moment later.
+                try world.disk.syncDirectory(place.in)
+            case .damage:
+                guard let name = try world.disk.list(folder).first(where: { $0.hasSuffix(".wal") })
+                else { return false }
+                let byte = Int64(generator.within(80...160))
+                try world.disk.rot("\(folder)/\(name)", at: byte, bit: 3)
+            default:
+                try world.disk.replace(victim.data + "/member/rot", with: [])
+                victim.replica?.isRotten = true
+            }
+        } catch {
+            return false
+        }
+        return true
+    }
+
+    /// One of the small files goes that tell whose disk and whose data it is.
+    private func loseStamp(_ generator: inout Generator) -> Bool {
+        let folders = world.memberFolders
+        guard !folders.isEmpty, world.record?.phase == .bootstrapped else { return false }
+        let folder = generator.pick(folders)
+        do throws(DiskError) {
+            switch generator.below(3) {
+            case 0: try world.disk.remove(world.membersFolder + "/.sentinel")
+            case 1:
+                let path = folder + "/identity.json"
+                try world.disk.replace(path + OnCall.copySuffix, with: try world.disk.read(path))
+                try world.disk.remove(path)
+            default: try world.disk.remove(folder + "/record.json")
+            }
+        } catch {
+            return false
+        }
+        return true
+    }
+
+    /// A leader that differs itself names those who are right, and some etcds name the id 0.
+    private func raiseCorrupt(_ generator: inout Generator) -> Bool {
+        guard let leader = world.processes.compactMap(\.active).first(where: \.isLeader),
+            world.confirms(leader), !world.alarms.contains(where: { $0.kind == .corrupt })
+        else { return false }
+        if generator.chance(0.3) { _ = destroy(.rot, &generator) }
+        let id = generator.pick([0] + leader.roster.voters.map(\.id))
+        world.alarms.append(Alarm(.corrupt, memberID: String(id, radix: 16)))
+        world.checker.raisesCorrupt()
+        return true
+    }
+
+    /// What was put away, or what stands still, is started by somebody, maybe where no process
+    /// table shows it.
+    private func raiseGhost(_ generator: inout Generator) -> Bool {
+        let isHidden = generator.chance(0.5)
+        let folder = generator.chance(0.5) ? world.trash : world.membersFolder
+        let names = ((try? world.disk.list(folder)) ?? []).filter {
+            "\(folder)/\($0)" != world.trash
+        }
+        if names.isEmpty { return false }
+        return raiseGhost("\(folder)/\(generator.pick(names))", isHidden: isHidden)
+    }
+
+    private func raiseGhost(_ place: String, isHidden: Bool) -> Bool {
+        // `world-3`, and in the trash `<when>-world-3`
+        let ordinal = place.split(separator: "-").last.map(String.init) ?? ""
+        let data = place + "/data"
+        guard let arguments = world.launches["world-\(ordinal)"],
+            !world.processes.contains(where: { $0.data == data }),
+            (try? world.disk.status(Replica.folder(data))) ?? nil != nil
+        else { return false }
+        world.spawn(data, arguments, parent: 0, isHidden: isHidden)
+        return true
+    }
+
+    /// Somebody copies disks and mixes two of them up.
+    private func swap(_ generator: inout Generator) -> Bool {
+        let all = world.processes.filter { $0.parent > 0 }.sorted { $0.data < $1.data }
+        guard all.count > 1, world.record?.phase == .bootstrapped else { return false }
+        let first = generator.below(all.count)
+        let second = (first + 1 + generator.below(all.count - 1)) % all.count
+        // Or no more of them than the data.
+        let isWhole = generator.chance(0.7)
+        let places = [all[first], all[second]].map { process in
+            isWhole ? String(process.data.dropLast("/data".count)) : process.data
+        }
+        // Who has just been started may have made no directory for its data yet.
+        let areThere = places.allSatisfy { place in
+            ((try? world.disk.status(place)) ?? nil) != nil
+        }
+        guard areThere else { return false }
+        for process in [all[first], all[second]] { world.end(process, .signal(9)) }
+        do {
+            let between = world.membersFolder + "/between"
+            let ways = [(places[0], between), (places[1], places[0]), (between, places[1])]
+            for (from, to) in ways {
+                try world.disk.rename(from, to: to)
+                try world.disk.syncDirectory(Path.parent(of: from))
+            }
+        } catch {
+            return false
+        }
+        // Some of them look at what they have copied.
+        if isWhole, generator.chance(0.3) {
+            _ = raiseGhost(places[0], isHidden: generator.chance(0.5))
+        }
+        return true
+    }
+
+    /// Somebody uses `etcdctl member remove`.
+    private func removeByHand(_ generator: inout Generator) -> Bool {
+        // Whoever declares a cluster to be taken over leaves alone the member that he names.
+        if !world.guests.isEmpty, world.record == nil { return false }
+        let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
+        // The last of two may lose power before it knows for sure, and nobody could help it.
+        guard let leader, leader.roster.voters.count > 2, world.confirms(leader),
+            world.rottenCount == 0
+        else { return false }
+        let others = leader.roster.voters.filter { $0.id != leader.id }
+        let victim = generator.pick(others)
+        // The last one of the operator's would leave it nobody to ask.
+        let own = leader.roster.voters.filter { voter in
+            !world.visitors.contains { $0.id == voter.id }
+        }
+        if own.map(\.id) == [victim.id] { return false }
+        guard others.count(where: { world.answers($0, to: leader) }) == others.count,
+            (try? world.mayReconfigure(leader)) != nil
+        else { return false }
+        world.removedByOthers += 1
+        world.removedByHand.insert(victim.id)
+        return world.propose(.remove(victim.id), to: leader)
+    }
+
+    /// Somebody uses `etcdctl member add`, which takes that all others are well.
+    private func addByHand(_ generator: inout Generator) -> Bool {
+        let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
+        guard let leader, world.guests.isEmpty, world.visitors.count < 2,
+            world.record?.phase == .bootstrapped, world.record?.isAdopting == false,
+            world.confirms(leader),
+            leader.roster.voters.allSatisfy({ !$0.name.isEmpty && world.answers($0, to: leader) }),
+            (try? world.mayReconfigure(leader)) != nil
+        else { return false }
+        let id = generator.next() | 1
+        let url = world.nextVisitorURL
+        let isStarted = generator.chance(0.6)
+        guard world.propose(.add(id, url: url, isLearner: false), to: leader) else { return false }
+        world.welcome(id, at: url, isStarted: isStarted)
+        return true
+    }
+
+    private func edit(_ generator: inout Generator) -> Bool {
+        switch generator.below(10) {
+        case 0: world.declare(nil)
+        case 1: world.declare(world.options.spec(replicas: replicas) + "\n  nonsense: [")
+        case 2, 3:
+            isPaused.toggle()
+            declare()
+        case 4:
+            deletes.toggle()
+            declare()
+        case 5:
+            replicas = 0
+            declare()
+        default:
+            replicas = generator.pick([1, 2, 3, 3, 3, 4, 5])
+            declare()
+        }
+        return true
+    }
+
+    private func declare() {
+        world.declare(
+            world.options.spec(
+                replicas: replicas,
+                isPaused: isPaused,
+                deletes: deletes,
+                adopts: !world.guests.isEmpty,
+                settings: settings,
+                restore: restore,
+                consent: onCall.consent
+            )
+        )
+    }
+
+    /// Somebody wants the cluster back as it was at some time, or not any more.
+    private func restore(_ generator: inout Generator) -> Bool {
+        if restore != nil, generator.chance(0.2) {
+            restore = nil
+            declare()
+            return true
+        }
+        let kept = world.root + "/backup/safety"
+        let files = ((try? world.disk.list(kept)) ?? []).filter { $0.hasSuffix(".db") }.sorted()
+        let isUndone = generator.chance(0.3)
+        restores += 1
+        let file: String
+        if isUndone, let last = files.last {
+            file = "\(kept)/\(last)"
+        } else {
+            guard let snapshot = earlierSnapshot(&generator) else { return false }
+            file = "/backups/\(restores).db"
+            do {
+                try world.disk.createDirectory("/backups")
+                try world.disk.replace(file, with: snapshot.bytes)
+                try world.disk.syncDirectory("/backups")
+            } catch {
+                return false
+            }
+        }
+        let declared = DeclaredRestore(id: "r\(restores)", file: file)
+        world.checker.wants(declared)
+        restore = declared
+        declare()
+        return true
+    }
+
+    /// What the cluster held once. One that has not begun gets what another may have held.
+    private func earlierSnapshot(_ generator: inout Generator) -> SimulatedSnapshot? {
+        let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
+        if let leader, world.confirms(leader), leader.applied > 0 {
+            let end = generator.within(1...leader.applied)
+            return SimulatedSnapshot(leader.log[..<end].map { Command($0.data) })
+        }
+        guard world.record == nil, world.guests.isEmpty else { return nil }
+        return SimulatedSnapshot([.put(key: "other\(restores)", value: "1")])
+    }
+
+    private func delete(_ generator: inout Generator) -> Bool {
+        world.declare(nil)
+        let pause = generator.within(100...20_000) * 1_000
+        world.stage.plan(in: pause) { [unowned self] in
+            if !isStopped { world.order(.delete) }
+        }
+        return forWhile(30...400, &generator) { [unowned self] in declare() }
+    }
+}

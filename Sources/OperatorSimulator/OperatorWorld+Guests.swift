@@ -1,0 +1,56 @@
+import Chance
+import Planning
+import SimulationKit
+
+/// A cluster that somebody else has started, for the operator to take over. Its owner starts again
+/// what ends, as people do, until a member has left.
+extension OperatorWorld {
+    /// What a member says that ends because it is off the list.
+    static let farewell = "the member has been permanently removed from the cluster"
+
+    static func guestURL(_ number: Int) -> String { "http://127.0.0.1:\(2_379 + 100 * number)" }
+
+    private static func guestPeerURL(_ number: Int) -> String {
+        "http://127.0.0.1:\(2_380 + 100 * number)"
+    }
+
+    /// Starts a cluster of so many.
+    func invite(_ count: Int) {
+        let cluster = (0..<count).map { "guest\($0)=\(Self.guestPeerURL($0))" }
+        for number in 0..<count {
+            guests["/guests/\(number)/data"] = [
+                "--name=guest\(number)", "--listen-client-urls=\(Self.guestURL(number))",
+                "--listen-peer-urls=\(Self.guestPeerURL(number))",
+                "--initial-cluster=\(cluster.joined(separator: ","))",
+                "--initial-cluster-state=new", "--initial-cluster-token=guests",
+                "--heartbeat-interval=100", "--election-timeout=1000",
+            ]
+        }
+        look()
+    }
+
+    /// What a member of the record has written; nil where that is gone or cannot be read.
+    func log(of member: ClusterRecord.Member) -> Replica.Log? {
+        let own = "\(membersFolder)/\(member.name)/data"
+        let flag = "--listen-client-urls=\(member.clientURL)"
+        let guest = member.adopted.flatMap { _ in guests.first { $0.value.contains(flag) }?.key }
+        return try? Replica.Log(guest ?? own, on: disk)
+    }
+
+    /// What was taken over is no more, and its owner starts nobody again who never heard of it.
+    func dismissGuests() {
+        let left = processes.filter { guests[$0.data] != nil }
+        guests = [:]
+        for process in left { end(process, .signal(9)) }
+        forgetVisitors()
+    }
+
+    private func look() {
+        for (data, arguments) in guests.sorted(by: { $0.key < $1.key })
+        where process(using: data) == nil {
+            spawn(data, arguments, parent: -1)
+        }
+        if guests.isEmpty { return }
+        stage.plan(in: stage.generator.within(1_000_000...20_000_000)) { [unowned self] in look() }
+    }
+}

@@ -1,0 +1,88 @@
+import Chance
+import Operator
+import Planning
+import SimulationKit
+import Storage
+import StorageDoubles
+
+extension OperatorWorld {
+    /// As a process table shows it.
+    func process(using data: String) -> SimulatedProcess? {
+        processes.first { $0.data == data && !$0.isHidden }
+    }
+
+    func listener(_ clientURL: String) -> SimulatedProcess? {
+        processes.first { $0.clientURL == clientURL }
+    }
+
+    func isDeaf(_ data: String) -> Bool { deaf.contains(data) }
+
+    func portCheck(_ address: String, _ port: Int) -> PortCheck {
+        let isTaken = strangePorts.contains(port) || processes.contains { $0.listens(on: port) }
+        return isTaken ? .busy : .free
+    }
+
+    @discardableResult
+    func spawn(
+        _ data: String,
+        _ arguments: [String],
+        parent: Int,
+        isHidden: Bool = false
+    ) -> SimulatedProcess {
+        lastProcess += 1
+        let process = SimulatedProcess(
+            id: lastProcess,
+            data: data,
+            arguments,
+            since: stage.now,
+            parent: parent,
+            isHidden: isHidden
+        )
+        processes.append(process)
+        note(.start, "process \(process.id) of \(process.name) starts on \(data)")
+        stage.plan(in: stage.generator.within(5_000...300_000)) { [unowned self] in
+            if processes.contains(where: { $0 === process }) { boot(process) }
+        }
+        return process
+    }
+
+    /// SIGTERM: it takes effect when the process takes notice.
+    func terminate(_ process: SimulatedProcess) {
+        stage.plan(in: stage.generator.within(1_000...400_000)) { [unowned self] in
+            guard processes.contains(where: { $0 === process }), !process.isStopped else { return }
+            end(process, .code(0))
+        }
+    }
+
+    func end(_ process: SimulatedProcess, _ status: ExitStatus, _ lastWords: String = "") {
+        guard let index = processes.firstIndex(where: { $0 === process }) else { return }
+        processes.remove(at: index)
+        note(.end, "process \(process.id) of \(process.name) exits: \(status) \(lastWords)")
+        process.replica?.close()
+        process.lock?.release()
+        // Another holder's lock would go when this is released again.
+        process.lock = nil
+        if !lastWords.isEmpty, process.parent > 0 { write(lastWords, of: process) }
+        if lastWords == Self.farewell { guests[process.data] = nil }
+        guard let run, run.held[process.data] == process.id else { return }
+        run.held[process.data] = nil
+        let isChild = process.parent == run.number
+        run.ended[process.data, default: []].append(
+            EndedProcess(
+                status: isChild ? status : .unseen,
+                at: monotonic(stage.now),
+                ranFor: .microseconds(stage.now - process.since),
+                witnessed: isChild,
+                wasAsked: process.terminatedAt != nil
+            )
+        )
+        run.ring()
+    }
+
+    private func write(_ words: String, of process: SimulatedProcess) {
+        let folder = String(process.data.dropLast("/data".count)) + "/log"
+        // On a full or lost disk the words are lost too.
+        try? disk.createDirectory(folder)
+        try? disk.replace(folder + "/member.log", with: Array("\(words)\n".utf8))
+    }
+}

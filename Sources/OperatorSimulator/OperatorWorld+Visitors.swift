@@ -1,0 +1,100 @@
+import Chance
+import Planning
+import SimulationKit
+import Storage
+import StorageDoubles
+
+/// Voters that somebody adds to the operator's cluster by hand. Some start theirs and keep it
+/// running until they have removed it again; some never start it.
+extension OperatorWorld {
+    struct Visitor {
+        let id: UInt64
+        let url: String
+        /// Nil: it is never started.
+        let data: String?
+
+        var clientURL: String {
+            let port = url.split(separator: ":").last.flatMap { Int($0) } ?? 1
+            return "http://127.0.0.1:\(port - 1)"
+        }
+    }
+
+    /// Somebody has added a member with this id and peer URL.
+    func welcome(_ id: UInt64, at url: String, isStarted: Bool) {
+        visitorCount += 1
+        let data = isStarted ? "/visitors/\(visitorCount)/data" : nil
+        visitors.append(Visitor(id: id, url: url, data: data))
+        if visitors.count == 1 { tendVisitors() }
+    }
+
+    /// Those that may know something.
+    var startedVisitors: Int {
+        visitors.count { visitor in
+            visitor.data.flatMap { try? disk.status(Replica.folder($0)) } != nil
+        }
+    }
+
+    /// Where the next one will be reached by the others.
+    var nextVisitorURL: String { "http://127.0.0.1:\(12_380 + 100 * visitorCount)" }
+
+    private func tendVisitors() {
+        let removed = newestRoster?.removed ?? []
+        for visitor in visitors where removed.contains(visitor.id) { forget(visitor) }
+        for visitor in visitors {
+            guard let data = visitor.data, process(using: data) == nil else { continue }
+            let roster = newestRoster?.members ?? []
+            let cluster = roster.map { member in
+                "\(member.url == visitor.url ? "visitor" : member.name)=\(member.url)"
+            }
+            spawn(
+                data,
+                [
+                    "--name=visitor", "--listen-client-urls=\(visitor.clientURL)",
+                    "--listen-peer-urls=\(visitor.url)",
+                    "--initial-cluster=\(cluster.joined(separator: ","))",
+                    "--initial-cluster-state=existing", "--heartbeat-interval=100",
+                    "--election-timeout=1000",
+                ],
+                parent: -1
+            )
+        }
+        if visitors.isEmpty { return }
+        stage.plan(in: stage.generator.within(1_000_000...10_000_000)) { [unowned self] in
+            tendVisitors()
+        }
+    }
+
+    /// Whoever has started theirs takes them back, one after the other, as soon as that can be.
+    func dismissVisitors() {
+        if let visitor = visitors.first(where: { $0.data != nil }),
+            let leader = processes.compactMap(\.active).first(where: \.isLeader), confirms(leader),
+            (try? mayReconfigure(leader)) != nil
+        {
+            if leader.roster.member(visitor.id) == nil {
+                forget(visitor)
+            } else if leader.id != visitor.id {
+                let rest = leader.roster.voters.filter { $0.id != visitor.id }
+                if rest.count(where: { answers($0, to: leader) }) > rest.count / 2 {
+                    _ = propose(.remove(visitor.id), to: leader)
+                }
+            } else if let heir = leader.roster.voters.compactMap({ partner($0, of: leader) })
+                .first(where: { $0.id != leader.id })
+            {
+                _ = spread(leader)
+                campaign(heir, isForced: true)
+            }
+        }
+        if visitors.allSatisfy({ $0.data == nil }) { return }
+        stage.plan(in: 3_000_000) { [unowned self] in dismissVisitors() }
+    }
+
+    private func forget(_ visitor: Visitor) {
+        visitors.removeAll { $0.id == visitor.id }
+        if let data = visitor.data, let process = process(using: data) { end(process, .signal(9)) }
+    }
+
+    /// Their cluster is no more.
+    func forgetVisitors() {
+        for visitor in visitors { forget(visitor) }
+    }
+}

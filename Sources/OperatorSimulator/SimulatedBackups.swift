@@ -1,0 +1,68 @@
+import ClusterAPI
+import Operator
+import Planning
+import SimulationKit
+import Storage
+import StorageDoubles
+
+/// Fetches what restores begin with, by the real `RestoreJob`, in a process of its own: it lives on
+/// when the operator dies.
+struct SimulatedBackups: BackupWork {
+    unowned let world: OperatorWorld
+
+    func run(_ errand: BackupErrand) async throws(OperatorError) {
+        // No spec of this world names a store.
+        guard case .fetch(let restore) = errand else {
+            fatalError("backup job \(errand) is not simulated")
+        }
+        try await fetch(restore)
+    }
+
+    /// It ends soon by itself.
+    func endFetching() {}
+
+    private func fetch(_ restore: ClusterSpec.Restore) async throws(OperatorError) {
+        let process = world.startHelper()
+        defer { world.endHelper(process) }
+        await world.sleep(world.delayOfAnswer())
+        let disk = SimulatedDisk(world, process)
+        let tools = SimulatedTools(
+            disk: disk,
+            checker: world.checker,
+            mistake: world.options.mistake
+        )
+        let job = RestoreJob(
+            of: OperatorWorld.name,
+            in: try StateDirectory(existing: "/state", on: disk),
+            clocks: world.clocks,
+            tools: tools,
+            programs: tools,
+            snapshots: SimulatedSnapshotTools(world: world, disk: disk)
+        )
+        try await job.run(restore)
+    }
+}
+
+private struct SimulatedSnapshotTools: SnapshotTools {
+    unowned let world: OperatorWorld
+    let disk: SimulatedDisk
+
+    func facts(of path: String) async throws(OperatorError) -> SnapshotFacts {
+        await world.sleep(world.delayOfAnswer())
+        do throws(DiskError) {
+            let story = SimulatedSnapshot(reading: try disk.read(path)).story
+            return SnapshotFacts(hash: 0, hashRevision: story.revision, compactRevision: 0)
+        } catch {
+            throw OperatorError(.process, error.description)
+        }
+    }
+
+    func rewind(
+        _ base: String,
+        _ deltas: String,
+        to revision: Int64,
+        as output: String
+    ) async throws(OperatorError) {
+        fatalError("the delta log is not simulated")
+    }
+}

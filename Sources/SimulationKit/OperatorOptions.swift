@@ -1,0 +1,56 @@
+import Chance
+
+/// How a world of the operator behaves.
+package struct OperatorOptions: Sendable {
+    /// Members that are wanted at first.
+    package var replicas = 3
+    /// Seconds, as in the spec's `healing`.
+    package var unhealthyAfter = 20
+    package var replaceAfter = 60
+    package var learnerTimeout = 600
+    package var quorumLossAfter = 30
+    /// Seconds between two comparisons of the members' data.
+    package var hashCheck = 60
+    /// The part of rounds in which a follower takes nothing.
+    package var lag = 0.1
+    /// Microseconds that an answer takes at most.
+    package var slowest = 20_000
+    /// Members of a cluster that somebody else has started, and that is taken over; 0: none is.
+    package var guests = 0
+    /// `quorumLoss.policy` is `Manual`.
+    package var asksForConsent = false
+    /// What is done wrong on purpose.
+    package var mistake: OperatorMistake?
+
+    static func swarm(_ generator: inout Generator) -> OperatorOptions {
+        var options = OperatorOptions()
+        options.replicas = generator.pick([1, 2, 3, 3, 3, 3, 4, 5])
+        options.unhealthyAfter = generator.pick([5, 20, 60])
+        options.replaceAfter = options.unhealthyAfter + generator.pick([10, 60, 300])
+        options.learnerTimeout = generator.pick([60, 600])
+        options.quorumLossAfter = generator.pick([1, 30, 120])
+        options.hashCheck = generator.pick([60, 600])
+        options.lag = generator.pick([0, 0.1, 0.4])
+        options.slowest = generator.pick([5_000, 50_000, 900_000])
+        // Another generator, so that all else stays as it is.
+        var other = generator
+        if other.below(8) == 0 { options.guests = other.pick([1, 3]) }
+        options.asksForConsent = other.below(4) == 0
+        return options
+    }
+}
+
+extension OperatorOptions: CustomStringConvertible {
+    package var description: String {
+        var parts: [String] = [
+            "\(replicas) replicas", "unhealthyAfter \(unhealthyAfter)s",
+            "replaceAfter \(replaceAfter)s", "learnerTimeout \(learnerTimeout)s",
+            "quorumLoss.after \(quorumLossAfter)s", "hashCheck \(hashCheck)s",
+            "follower lag probability \(lag)", "responses within \(slowest)µs",
+        ]
+        if guests > 0 { parts.append("adopts a \(guests)-member cluster") }
+        if asksForConsent { parts.append("quorumLoss.policy Manual") }
+        if let mistake { parts.append("injected bug \(mistake.rawValue)") }
+        return parts.joined(separator: ", ")
+    }
+}

@@ -1,0 +1,71 @@
+import Raft
+
+extension Overrides {
+    /// Why one of the overrides is invalid or would have no effect, in terms of the flags of
+    /// `simulate`; nil if there is no such override.
+    package func firstProblem(knownCheckers: [String]) -> String? {
+        flagProblem ?? checkerProblem(knownCheckers)
+    }
+
+    /// The part of `firstProblem` that needs no knowledge of a world's checkers.
+    var flagProblem: String? { countProblem ?? bugProblem ?? faultProblem }
+
+    private var isOfOperators: Bool { kind == .operators }
+
+    /// The worlds that the run can use, for messages.
+    private var worlds: String {
+        kind.map { "the \($0.rawValue) world" } ?? "the members and core worlds"
+    }
+
+    private var countProblem: String? {
+        let mayRunMembers = kind == nil || kind == .members
+        let counts: [(flag: String, value: Int?, isUsed: Bool)] = [
+            ("--clients", clients, !isOfOperators),
+            ("--observers", observers, mayRunMembers),
+            ("--holders", holders, mayRunMembers),
+            ("--duration", duration, true),
+        ]
+        for count in counts {
+            guard let value = count.value else { continue }
+            if value < 0 { return "\(count.flag) must not be negative" }
+            if !count.isUsed { return noEffect(count.flag, outside: .members) }
+        }
+        return nil
+    }
+
+    private var bugProblem: String? {
+        if let mistake, !isOfOperators {
+            return noEffect("--bug \(mistake.rawValue)", outside: .operators)
+        }
+        for (name, bug) in PlantedBugs.all where bugs.contains(bug) {
+            let isMissingInCore = kind == .core && !Self.coreBugs.contains(bug)
+            if isOfOperators || isMissingInCore {
+                return noEffect("--bug \(name)", outside: .members)
+            }
+        }
+        return nil
+    }
+
+    private var faultProblem: String? {
+        let injected = isOfOperators ? Fault.ofOperators : Fault.ofMembers
+        guard let fault = without.first(where: { !injected.contains($0) }) else { return nil }
+        let other: Options.Kind = isOfOperators ? .members : .operators
+        return noEffect("--without \(fault.rawValue)", outside: other)
+    }
+
+    private func checkerProblem(_ known: [String]) -> String? {
+        guard let name = ignored.first(where: { !known.contains($0) }) else { return nil }
+        let list = known.sorted().map { "\n  \($0)" }.joined()
+        return "unknown checker '\(name)' in \(worlds); pass one of these to --ignore:\(list)"
+    }
+
+    private func noEffect(_ option: String, outside world: Options.Kind) -> String {
+        "\(option) has no effect in \(worlds); omit it, or use --world \(world.rawValue)"
+    }
+
+    /// The bugs that have a hook in Raft or in the core world.
+    private static let coreBugs: PlantedBugs = [
+        .ignoresAppendTerm, .commitsOldTerms, .countsLearners, .ignoresOutgoing, .forgetsVote,
+        .answersBeforeSync, .forgetsConfState,
+    ]
+}
