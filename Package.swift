@@ -98,6 +98,13 @@ let package = Package(
             ]
         ),
         .target(
+            name: "MemberCommands",
+            dependencies: [
+                "Server", "Member", "Raft", "Storage", "Keyspace", "LMDBStore", "EtcdProto",
+                "Checksum", protobuf, nioCore, logging,
+            ]
+        ),
+        .target(
             name: "Operator",
             dependencies: [
                 "Planning", "ClusterAPI", "YAML", "EtcdClient", "EtcdProto", "Storage", "CLinux",
@@ -129,7 +136,7 @@ let package = Package(
         ),
 
         // Level 4: programs.
-        .executableTarget(name: "etcd-member", dependencies: ["Server"]),
+        .executableTarget(name: "etcd-member", dependencies: ["Server", "MemberCommands"]),
         .executableTarget(
             name: "etcd-operator",
             dependencies: [

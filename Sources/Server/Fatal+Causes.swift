@@ -1,11 +1,11 @@
-import Keyspace
-import Member
+package import Keyspace
+package import Member
 import Raft
-import Storage
+package import Storage
 
 // What errors of the layers below mean for the process.
 extension Fatal {
-    static func disk(_ error: DiskError) -> Fatal {
+    package static func disk(_ error: DiskError) -> Fatal {
         switch error.kind {
         case .noSpace: Fatal(.noSpace, "\(error)", remedy: "free up disk space and restart")
         case .locked:
@@ -25,7 +25,7 @@ extension Fatal {
         }
     }
 
-    static func log(_ error: WALError) -> Fatal {
+    package static func log(_ error: WALError) -> Fatal {
         switch error {
         case .disk(let cause):
             switch disk(cause).code {
@@ -57,7 +57,7 @@ extension Fatal {
         )
     }
 
-    static func backend(_ error: BackendError) -> Fatal {
+    package static func backend(_ error: BackendError) -> Fatal {
         switch error.kind {
         case .noSpace, .mapFull:
             Fatal(.noSpace, "\(error)", remedy: "free up disk space and restart")
@@ -71,14 +71,14 @@ extension Fatal {
         }
     }
 
-    static func keyspace(_ error: KeyspaceError) -> Fatal {
+    package static func keyspace(_ error: KeyspaceError) -> Fatal {
         switch error {
         case .backend(let cause): backend(cause)
         case .corrupt: Fatal(.corruption, "\(error)", remedy: "replace this member")
         }
     }
 
-    static func start(_ error: StartError) -> Fatal {
+    package static func start(_ error: StartError) -> Fatal {
         switch error {
         case .log(let cause): log(cause)
         case .disk(let cause): disk(cause)

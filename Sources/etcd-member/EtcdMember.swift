@@ -1,13 +1,16 @@
+import MemberCommands
 import Server
 
-/// The program: everything is in `Server`.
+/// The program: everything is in `Server` and `MemberCommands`.
 @main
 enum EtcdMember {
     static func main() {
         Launcher.run(
             arguments: Array(CommandLine.arguments.dropFirst()),
             environment: Environment.variables,
-            workingDirectory: Environment.workingDirectory
+            workingDirectory: Environment.workingDirectory,
+            commands: Command.summaries,
+            runCommand: Command.run(_:workingDirectory:)
         )
     }
 }

@@ -13,7 +13,7 @@ import Testing
     /// The operator's own tasks, run by the world itself in a fixed order.
     static let withTasks = "Sources/OperatorSimulator/"
     static let withoutFoundation = [
-        "Storage", "LMDBStore", "GRPC", "Member", "Server", "etcd-member",
+        "Storage", "LMDBStore", "GRPC", "Member", "Server", "MemberCommands", "etcd-member",
     ]
 
     @Test(arguments: pure)

@@ -1,6 +1,6 @@
 /// The texts of `--help` and `--version`.
 package enum Usage {
-    package static var help: String {
+    package static func help(commands: [String]) -> String {
         var lines = [
             "Usage: etcd-member [flags]",
             "       etcd-member COMMAND [arguments] [flags]",
@@ -12,7 +12,7 @@ package enum Usage {
             "Offline commands (see etcd-member COMMAND --help):",
             "",
         ]
-        lines += Command.all.map { "  \($0.name) \($0.operands)\n    \($0.meaning)" }
+        lines += commands
         lines += ["", "Member flags:", ""]
         for flag in FlagTable.all {
             if case .supported = flag.effect {

@@ -1,7 +1,7 @@
-import EtcdProto
+package import EtcdProto
 
 /// The words for alarms.
-enum Alarms {
+package enum Alarms {
     static func name(of alarm: AlarmType) -> String {
         switch alarm {
         case .nospace: "NOSPACE"
@@ -12,7 +12,7 @@ enum Alarms {
     }
 
     /// The line of `Status.errors`, in the text form of Go's protobuf.
-    static func text(of alarm: AlarmMember) -> String {
+    package static func text(of alarm: AlarmMember) -> String {
         "memberID:\(alarm.memberID) alarm:\(name(of: alarm.alarm)) "
     }
 }

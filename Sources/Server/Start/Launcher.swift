@@ -8,19 +8,25 @@ import NIOPosix
 package enum Launcher {
     /// Runs a member until it is told to stop; the exit code says how it ended. To be called on the
     /// main thread before there is any other: it waits for signals there.
+    ///
+    /// - Parameters:
+    ///   - commands: The offline commands, as `--help` lists them.
+    ///   - runCommand: Runs the command that the arguments name; nil if they name none.
     package static func run(
         arguments: [String],
         environment: [String: String],
-        workingDirectory: String
+        workingDirectory: String,
+        commands: [String],
+        runCommand: (_ arguments: [String], _ workingDirectory: String) throws(Fatal) -> ExitCode?
     ) -> Never {
         var settings: Settings
         do throws(Fatal) {
-            if let code = try Command.run(arguments, workingDirectory: workingDirectory) {
+            if let code = try runCommand(arguments, workingDirectory) {
                 exit(code.rawValue)
             }
             let flags = try FlagParser(arguments: arguments, environment: environment)
             if flags.isGiven("help") {
-                StandardStream.output.write(Usage.help)
+                StandardStream.output.write(Usage.help(commands: commands))
                 exit(ExitCode.stopped.rawValue)
             }
             if flags.isGiven("version") {
@@ -98,11 +104,11 @@ package enum Launcher {
 }
 
 /// Text for people and scripts, written with one system call each.
-enum StandardStream: Int32 {
+package enum StandardStream: Int32, Sendable {
     case output = 1
     case error = 2
 
-    func write(_ text: String) {
+    package func write(_ text: String) {
         var text = text
         text.withUTF8 { bytes in
             // A stream that is gone has nobody who could be told.
@@ -111,7 +117,7 @@ enum StandardStream: Int32 {
     }
 
     /// All of it, whatever it is; false where that cannot be.
-    func write(_ bytes: [UInt8]) -> Bool {
+    package func write(_ bytes: [UInt8]) -> Bool {
         var rest = bytes[...]
         while !rest.isEmpty {
             let count = unsafe rest.withUnsafeBytes {
@@ -125,5 +131,5 @@ enum StandardStream: Int32 {
     }
 
     /// Whether people look at it.
-    var isTerminal: Bool { isatty(rawValue) == 1 }
+    package var isTerminal: Bool { isatty(rawValue) == 1 }
 }

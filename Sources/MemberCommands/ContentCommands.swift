@@ -2,6 +2,7 @@ import EtcdProto
 import FoundationEssentials
 import Keyspace
 import Member
+import Server
 import Storage
 
 /// `snapshot get` and `snapshot diff`: what is in a snapshot file, without a server.

@@ -5,6 +5,7 @@ import Logging
 import Member
 import NIOCore
 import Raft
+import Server
 import Storage
 
 /// `snapshot salvage`: what is left of a cluster, from a copy of one member's files and nothing

@@ -1,5 +1,6 @@
 import EtcdProto
 import Raft
+import Server
 import Storage
 
 /// `wal raise-commit`: the one thing that is ever changed in a log whose member does not run.

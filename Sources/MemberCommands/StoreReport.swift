@@ -1,6 +1,7 @@
 import EtcdProto
 import Keyspace
 import Member
+import Server
 import Storage
 
 /// What a keyspace's rows are, and everything that is wrong with them as far as it can be told.

@@ -3,6 +3,7 @@ import FoundationEssentials
 import Keyspace
 import LMDBStore
 import Member
+import Server
 import Storage
 
 /// `hashkv`: the checksum by which members compare themselves, of files that nobody serves.

@@ -1,3 +1,5 @@
+import Server
+
 /// etcdutl's forms of output.
 enum OutputFormat: String, CaseIterable {
     /// One line, values with commas between.

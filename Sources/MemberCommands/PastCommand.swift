@@ -1,6 +1,7 @@
 import EtcdProto
 import Keyspace
 import Member
+import Server
 import Storage
 import SwiftProtobuf
 

@@ -3,6 +3,7 @@ import Keyspace
 import LMDBStore
 import Member
 import Raft
+import Server
 import Storage
 
 /// `check wal`, `check store`, `check snapshot`: what files hold and whether a member could use

@@ -1,4 +1,5 @@
 import Keyspace
+import Server
 
 /// `inspect`: the settings of a database that decide which engine can serve it.
 enum InspectCommand {

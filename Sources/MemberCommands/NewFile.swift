@@ -1,3 +1,4 @@
+import Server
 import Storage
 
 /// A file that appears under its name when it is complete and durable.

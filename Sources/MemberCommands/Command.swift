@@ -1,8 +1,9 @@
+package import Server
 import Storage
 
 /// One thing that `etcd-member` does for people besides being a member, such as
 /// `etcd-member snapshot status FILE`.
-struct Command: Sendable {
+package struct Command: Sendable {
     /// The words that name it: `snapshot status`.
     let name: String
     /// What its operands are, for the usage line: `FILE`.
@@ -59,8 +60,13 @@ struct Command: Sendable {
         CheckCommands.snapshot, LogCommands.raiseCommit,
     ]
 
+    /// The entries of `etcd-member --help`.
+    package static var summaries: [String] {
+        all.map { "  \($0.name) \($0.operands)\n    \($0.meaning)" }
+    }
+
     /// Runs what the arguments name; nil when they begin with a flag, and so are a member's.
-    static func run(
+    package static func run(
         _ arguments: [String],
         workingDirectory: String
     ) throws(Fatal) -> ExitCode? {

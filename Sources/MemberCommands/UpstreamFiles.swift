@@ -4,6 +4,7 @@ import FoundationEssentials
 import Keyspace
 import Member
 import Raft
+import Server
 import Storage
 import SwiftProtobuf
 

@@ -2,6 +2,7 @@ import EtcdProto
 import Keyspace
 import Member
 import NIOCore
+import Server
 import Storage
 
 /// `snapshot status` and `snapshot restore`, with etcdutl's flags.

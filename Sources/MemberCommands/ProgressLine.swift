@@ -1,4 +1,5 @@
 import NIOCore
+import Server
 
 /// How far a long work is, on one line of the terminal; nothing where nobody looks.
 final class ProgressLine {

@@ -3,6 +3,7 @@ import Keyspace
 import LMDBStore
 import Member
 import NIOCore
+import Server
 import Storage
 
 /// One run of `snapshot restore`.

@@ -1,4 +1,5 @@
 import Glibc
+import Server
 
 /// This program once more, for work that can end a process.
 enum OwnProgram {
