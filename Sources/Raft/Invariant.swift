@@ -1,7 +1,7 @@
-/// Stops the process when what must always hold does not: going on could break what other nodes
-/// rely on. Kept in release builds, with its message.
+/// Traps if the condition is false. Unlike `precondition`, it keeps its message in release builds.
+@inlinable
 @inline(__always)
-func invariant(
+package func invariant(
     _ condition: Bool,
     _ message: @autoclosure () -> String,
     file: StaticString = #file,

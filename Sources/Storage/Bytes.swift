@@ -1,3 +1,5 @@
+import Raft
+
 /// The few places where bytes are looked at without bounds checks, because a per-byte loop over an
 /// array would show in the time of a start or of a write.
 enum Bytes {
@@ -93,14 +95,4 @@ extension Span<UInt8> {
         }
         return count < other.count
     }
-}
-
-/// Stops the process when what must always hold does not; kept in release builds.
-func invariant(
-    _ condition: Bool,
-    _ message: @autoclosure () -> String,
-    file: StaticString = #file,
-    line: UInt = #line
-) {
-    if !condition { fatalError(message(), file: file, line: line) }
 }

@@ -1,5 +1,6 @@
 import EtcdProto
 import Keyspace
+import Raft
 
 /// Those that wait for their proposal to come back as an applied entry.
 struct Waiters {

@@ -1,4 +1,5 @@
 import Checksum
+import Raft
 
 /// A file of lines to which whole lines are added, each durable before `append` returns.
 ///

@@ -1,4 +1,5 @@
 import Glibc
+import Raft
 
 /// A value behind a mutex, with a condition to wait for: what threads share here.
 @safe package final class Monitor<State>: @unchecked Sendable {

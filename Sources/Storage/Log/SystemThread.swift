@@ -1,4 +1,5 @@
 import Glibc
+import Raft
 
 /// A thread of the operating system, for work that blocks on the disk.
 final class SystemThread: Sendable {

@@ -1,3 +1,5 @@
+import Raft
+
 /// A leaf, branch or freelist page as it fills.
 struct BoltPageBuilder {
     /// What the table at the page's start says of an element.

@@ -1,3 +1,5 @@
+import Raft
+
 /// Writes a bbolt file from front to back, with a few pages of it in memory: buckets in the order
 /// of their names, the rows of each in the order of their keys.
 ///
