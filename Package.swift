@@ -38,7 +38,8 @@ let package = Package(
         // Level 0: values in, values out.
         .target(name: "Chance"),
         .target(name: "Checksum"),
-        .target(name: "Raft"),
+        .target(name: "ProtobufWire"),
+        .target(name: "Raft", dependencies: ["ProtobufWire"]),
         .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
         .target(name: "ClusterAPI"),
         .systemLibrary(
@@ -56,7 +57,7 @@ let package = Package(
         .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
 
         // Level 1: bytes, frames, decisions.
-        .target(name: "Storage", dependencies: ["Raft", "Checksum"]),
+        .target(name: "Storage", dependencies: ["Raft", "Checksum", "ProtobufWire"]),
         .systemLibrary(
             name: "CNGHTTP2",
             pkgConfig: "libnghttp2",
@@ -64,7 +65,10 @@ let package = Package(
         ),
         .target(name: "GRPC", dependencies: ["CNGHTTP2", nioCore, nioPosix]),
         .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
-        .target(name: "Keyspace", dependencies: ["EtcdProto", "Checksum", protobuf]),
+        .target(
+            name: "Keyspace",
+            dependencies: ["EtcdProto", "Checksum", "ProtobufWire", protobuf]
+        ),
         .target(name: "Planning", dependencies: ["ClusterAPI"]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
@@ -74,12 +78,13 @@ let package = Package(
         .target(
             name: "Member",
             dependencies: [
-                "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", protobuf, logging, crypto,
+                "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", "ProtobufWire", protobuf,
+                logging, crypto,
             ]
         ),
         .target(
             name: "EtcdClient",
-            dependencies: ["GRPC", "EtcdProto", protobuf, nioCore, nioPosix]
+            dependencies: ["GRPC", "EtcdProto", protobuf, nioCore]
         ),
         .target(
             name: "Backup",
@@ -93,8 +98,8 @@ let package = Package(
         .target(
             name: "Server",
             dependencies: [
-                "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "Checksum", "CLinux",
-                "LMDBStore", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
+                "ProtobufWire", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
         .target(
@@ -169,7 +174,10 @@ let package = Package(
         ),
         .testTarget(
             name: "GRPCTests",
-            dependencies: ["GRPC", "EtcdClient", "CNGHTTP2", "TestKit", nioCore, nioPosix]
+            dependencies: [
+                "GRPC", "EtcdClient", "CNGHTTP2", "TestKit", "EtcdProto", nioCore, nioPosix,
+                protobuf,
+            ]
         ),
         .testTarget(
             name: "KeyspaceTests",

@@ -1,4 +1,5 @@
 import EtcdProto
+import ProtobufWire
 import SwiftProtobuf
 
 /// What a normal entry asks for.
@@ -62,79 +63,31 @@ enum EntryCommand {
     /// The version that an entry's bytes give to the cluster, of which nothing else is decoded; nil
     /// when they are about something else. The request is field 1300, its version field 1.
     static func clusterVersion(in data: [UInt8]) -> ServerVersion? {
-        guard let request = ProtobufScan(data[...]).bytes(ofField: 1300),
-            let version = ProtobufScan(request).bytes(ofField: 1)
+        guard case .bytes(let request)? = find(tag: 1300 << 3 | 2, in: data, data.indices),
+            case .bytes(let version)? = find(tag: 1 << 3 | 2, in: data, request)
         else { return nil }
-        return ServerVersion(String(decoding: version, as: UTF8.self))
+        return ServerVersion(String(decoding: data[version], as: UTF8.self))
     }
 
     /// The id of the request in an entry's bytes, without decoding the rest of it; nil when it has
     /// none. The header is field 100, its id field 1.
     static func requestID(in data: [UInt8]) -> UInt64? {
-        guard let header = ProtobufScan(data[...]).bytes(ofField: 100) else { return nil }
-        return ProtobufScan(header).number(ofField: 1)
-    }
-}
-
-/// Looks for one field of an encoded protobuf message.
-private struct ProtobufScan {
-    private var rest: ArraySlice<UInt8>
-
-    init(_ bytes: ArraySlice<UInt8>) {
-        rest = bytes
+        guard case .bytes(let header)? = find(tag: 100 << 3 | 2, in: data, data.indices),
+            case .varint(let id)? = find(tag: 1 << 3, in: data, header)
+        else { return nil }
+        return id
     }
 
-    func bytes(ofField number: UInt64) -> ArraySlice<UInt8>? {
-        var scan = self
-        while let (field, value) = scan.next() {
-            if field == number, case .bytes(let bytes) = value { return bytes }
+    /// The value of the first field with this tag. The search ends at a malformed field.
+    private static func find(
+        tag wanted: UInt64,
+        in data: [UInt8],
+        _ range: Range<Int>
+    ) -> FieldScanner.Value? {
+        var scanner = FieldScanner(data.span, range)
+        while let tag = scanner.varint(data.span), let value = scanner.value(data.span, tag: tag) {
+            if tag == wanted { return value }
         }
         return nil
-    }
-
-    func number(ofField number: UInt64) -> UInt64? {
-        var scan = self
-        while let (field, value) = scan.next() {
-            if field == number, case .number(let number) = value { return number }
-        }
-        return nil
-    }
-
-    private enum Value {
-        case number(UInt64)
-        case bytes(ArraySlice<UInt8>)
-        case fixed
-    }
-
-    /// The next field; nil at the end and at anything malformed.
-    private mutating func next() -> (field: UInt64, value: Value)? {
-        guard let tag = varint() else { return nil }
-        switch tag & 7 {
-        case 0: return varint().map { (tag >> 3, .number($0)) }
-        case 1: return skip(8) ? (tag >> 3, .fixed) : nil
-        case 5: return skip(4) ? (tag >> 3, .fixed) : nil
-        case 2:
-            guard let count = varint(), count <= UInt64(rest.count) else { return nil }
-            let bytes = rest.prefix(Int(count))
-            rest = rest.dropFirst(Int(count))
-            return (tag >> 3, .bytes(bytes))
-        default: return nil
-        }
-    }
-
-    private mutating func varint() -> UInt64? {
-        var value: UInt64 = 0
-        for shift in stride(from: UInt64(0), to: 64, by: 7) {
-            guard let byte = rest.popFirst() else { return nil }
-            value |= UInt64(byte & 0x7F) << shift
-            if byte < 0x80 { return value }
-        }
-        return nil
-    }
-
-    private mutating func skip(_ count: Int) -> Bool {
-        guard rest.count >= count else { return false }
-        rest = rest.dropFirst(count)
-        return true
     }
 }

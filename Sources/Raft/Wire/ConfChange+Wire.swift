@@ -1,3 +1,5 @@
+import ProtobufWire
+
 // Fields of raftpb.ConfChange: 1 id, 2 type, 3 node_id, 4 context.
 extension ConfChange: WireCodable {
     package var encodedSize: Int {

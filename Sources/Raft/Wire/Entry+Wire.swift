@@ -1,3 +1,5 @@
+import ProtobufWire
+
 // Fields of raftpb.Entry: 1 type, 2 term, 3 index, 4 data.
 extension Entry: WireCodable {
     package var encodedSize: Int {

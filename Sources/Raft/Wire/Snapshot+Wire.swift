@@ -1,3 +1,5 @@
+import ProtobufWire
+
 // Fields of raftpb.Snapshot: 1 data, 2 metadata.
 extension Snapshot: WireCodable {
     private var metadata: Metadata {

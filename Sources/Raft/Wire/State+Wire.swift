@@ -1,3 +1,5 @@
+import ProtobufWire
+
 // Fields of raftpb.HardState: 1 term, 2 vote, 3 commit.
 extension HardState: WireCodable {
     package var encodedSize: Int {

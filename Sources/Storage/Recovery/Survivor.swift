@@ -1,3 +1,4 @@
+import ProtobufWire
 import Raft
 
 /// What the log of a member that does not run any more knows: read from its data directory, ours or
@@ -135,9 +136,9 @@ extension Survivor {
     private static func owner(in metadata: [UInt8]) -> (member: UInt64, cluster: UInt64)? {
         var member: UInt64 = 0
         var cluster: UInt64 = 0
-        var scanner = FieldScanner(metadata, 0..<metadata.count)
+        var scanner = FieldScanner(metadata.span, 0..<metadata.count)
         while !scanner.isAtEnd {
-            guard let field = scanner.next() else { return nil }
+            guard let field = scanner.next(metadata.span) else { return nil }
             switch (field.number, field.value) {
             case (1, .varint(let value)): member = value
             case (2, .varint(let value)): cluster = value

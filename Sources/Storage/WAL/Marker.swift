@@ -1,3 +1,4 @@
+import ProtobufWire
 package import Raft
 
 extension WAL {
@@ -20,13 +21,10 @@ extension WAL {
         package static let zero = Marker(index: .zero, term: .zero, confState: nil)
 
         func encode(into bytes: inout [UInt8]) {
-            bytes.append(1 << 3)
-            bytes.append(varint: index.rawValue)
-            bytes.append(2 << 3)
-            bytes.append(varint: term.rawValue)
+            bytes.appendField(1, varint: index.rawValue)
+            bytes.appendField(2, varint: term.rawValue)
             if let confState {
-                bytes.append(3 << 3 | 2)
-                bytes.append(varint: UInt64(confState.encodedSize))
+                bytes.appendFieldHeader(3, length: confState.encodedSize)
                 confState.encode(into: &bytes)
             }
         }
@@ -36,9 +34,9 @@ extension WAL {
             var index: UInt64 = 0
             var term: UInt64 = 0
             var confState: ConfState?
-            var scanner = FieldScanner(bytes, range)
+            var scanner = FieldScanner(bytes.span, range)
             while !scanner.isAtEnd {
-                guard let field = scanner.next() else { return nil }
+                guard let field = scanner.next(bytes.span) else { return nil }
                 switch (field.number, field.value) {
                 case (1, .varint(let value)): index = value
                 case (2, .varint(let value)): term = value

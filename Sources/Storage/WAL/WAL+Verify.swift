@@ -1,4 +1,5 @@
 import Checksum
+import ProtobufWire
 import Raft
 
 extension WAL {
@@ -50,9 +51,9 @@ extension WAL {
         case .snapshot: number = 1
         case .metadata, .crc: return 0
         }
-        var scanner = FieldScanner(bytes, data)
+        var scanner = FieldScanner(bytes.span, data)
         while !scanner.isAtEnd {
-            guard let field = scanner.next() else { return nil }
+            guard let field = scanner.next(bytes.span) else { return nil }
             if field.number == number, case .varint(let value) = field.value { return value }
         }
         return 0

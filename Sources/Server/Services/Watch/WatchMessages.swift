@@ -1,6 +1,7 @@
 import EtcdProto
 import Keyspace
 import NIOCore
+import ProtobufWire
 
 /// Makes `WatchResponse` messages of replies, by hand: the records of the keyspace are the bytes of
 /// `mvccpb.KeyValue` messages, so events are put together without taking them apart.
@@ -80,7 +81,7 @@ struct WatchMessages {
         }
         var prefix = WireWriter(bytes: header)
         prefix.number(2, UInt64(bitPattern: reply.watch))
-        let sizes = events.list.map { WireSize.field($0.wireSize) }
+        let sizes = events.list.map { fieldSize(length: $0.wireSize) }
         let whole = sizes.reduce(prefix.bytes.count, +)
         guard reply.mayFragment, whole >= mostBytes, sizes.count > 1 else {
             let message = Self.message(prefix.bytes, events.list[...], whole)
@@ -139,8 +140,8 @@ struct WatchMessages {
 extension WatchEvent {
     /// Of the `mvccpb.Event`: type, kv, prev_kv.
     fileprivate var wireSize: Int {
-        (isDeletion ? 2 : 0) + WireSize.field(keyValue.count)
-            + (previous.map { WireSize.field($0.count) } ?? 0)
+        (isDeletion ? 2 : 0) + fieldSize(length: keyValue.count)
+            + (previous.map { fieldSize(length: $0.count) } ?? 0)
     }
 }
 
@@ -157,14 +158,6 @@ extension ByteBuffer {
     }
 }
 
-/// Lengths in the protobuf encoding.
-private enum WireSize {
-    /// Of a field of up to 15 that carries so many bytes.
-    static func field(_ count: Int) -> Int {
-        1 + (max(1, Int.bitWidth - count.leadingZeroBitCount) + 6) / 7 + count
-    }
-}
-
 /// The fields of a small message.
 private struct WireWriter {
     private(set) var bytes: [UInt8] = []
@@ -175,25 +168,12 @@ private struct WireWriter {
 
     /// A number, or nothing for zero.
     mutating func number(_ field: UInt8, _ value: UInt64) {
-        guard value != 0 else { return }
-        bytes.append(field << 3)
-        varint(value)
+        if value != 0 { bytes.appendField(field, varint: value) }
     }
 
     mutating func flag(_ field: UInt8) { number(field, 1) }
 
     mutating func bytes(_ field: UInt8, _ value: [UInt8]) {
-        bytes.append(field << 3 | 2)
-        varint(UInt64(value.count))
-        bytes += value
-    }
-
-    private mutating func varint(_ value: UInt64) {
-        var rest = value
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        bytes.append(UInt8(truncatingIfNeeded: rest))
+        bytes.appendField(field, bytes: value)
     }
 }
