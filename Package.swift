@@ -38,6 +38,7 @@ let package = Package(
         // Level 0: values in, values out.
         .target(name: "Chance"),
         .target(name: "Checksum"),
+        .target(name: "Hex"),
         .target(name: "ProtobufWire"),
         .target(name: "Raft", dependencies: ["ProtobufWire"]),
         .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
@@ -57,7 +58,7 @@ let package = Package(
         .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
 
         // Level 1: bytes, frames, decisions.
-        .target(name: "Storage", dependencies: ["Raft", "Checksum", "ProtobufWire"]),
+        .target(name: "Storage", dependencies: ["Raft", "Checksum", "ProtobufWire", "Hex"]),
         .systemLibrary(
             name: "CNGHTTP2",
             pkgConfig: "libnghttp2",
@@ -67,7 +68,7 @@ let package = Package(
         .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
         .target(
             name: "Keyspace",
-            dependencies: ["EtcdProto", "Checksum", "ProtobufWire", protobuf]
+            dependencies: ["EtcdProto", "Checksum", "ProtobufWire", "Hex", protobuf]
         ),
         .target(name: "Planning", dependencies: ["ClusterAPI"]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
@@ -89,7 +90,8 @@ let package = Package(
         .target(
             name: "Backup",
             dependencies: [
-                "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", "CZlib", protobuf,
+                "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", "CZlib", "Hex",
+                protobuf,
                 crypto,
             ]
         ),
@@ -106,14 +108,14 @@ let package = Package(
             name: "MemberCommands",
             dependencies: [
                 "Server", "Member", "Raft", "Storage", "Keyspace", "LMDBStore", "EtcdProto",
-                "Checksum", protobuf, nioCore, logging,
+                "Checksum", "Hex", protobuf, nioCore, logging,
             ]
         ),
         .target(
             name: "Operator",
             dependencies: [
                 "Planning", "ClusterAPI", "YAML", "EtcdClient", "EtcdProto", "Storage", "CLinux",
-                "Backup", "Checksum", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "Backup", "Checksum", "Hex", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
 

@@ -1,4 +1,5 @@
 package import ClusterAPI
+import Hex
 
 /// One backup: its manifest, which is stored last. What has none is no backup (safety rule 27).
 package struct Backup: Hashable, Sendable, Codable {
@@ -121,12 +122,10 @@ package struct Backup: Hashable, Sendable, Codable {
     ///
     /// - Parameter random: Keeps two of the same second apart.
     package static func name(at time: Timestamp, random: UInt32) -> String {
-        let digits = String(random, radix: 16)
         let moment = Timestamp(seconds: time.seconds).description.filter {
             $0.isNumber || $0 == "T"
         }
-        return "full-\(moment.replacing("T", with: "-"))"
-            + "-\(String(repeating: "0", count: 8 - digits.count))\(digits)"
+        return "full-\(moment.replacing("T", with: "-"))-\(paddedHexadecimal(random))"
     }
 
     /// One life of the cluster; nothing of another is ever written into its folder.

@@ -1,4 +1,5 @@
 import EtcdProto
+import Hex
 import Keyspace
 import LMDBStore
 import Member
@@ -137,7 +138,7 @@ struct Restore {
         case .wrong(let expected, let found):
             throw Fatal(
                 .corruption,
-                "expected sha256 \(Self.hexadecimal(expected)), got \(Self.hexadecimal(found))",
+                "expected sha256 \(hexadecimal(expected)), got \(hexadecimal(found))",
                 remedy: "the file is damaged; use another snapshot file"
             )
         }
@@ -259,9 +260,5 @@ struct Restore {
         } catch {
             throw .start(error)
         }
-    }
-
-    private static func hexadecimal(_ bytes: [UInt8]) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 }

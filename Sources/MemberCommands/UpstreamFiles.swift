@@ -1,6 +1,7 @@
 import Checksum
 import EtcdProto
 import FoundationEssentials
+import Hex
 import Keyspace
 import Member
 import Raft
@@ -53,7 +54,7 @@ struct UpstreamFiles {
         do throws(DiskError) {
             try database.sync()
             let numbers = [snapshot.term.rawValue, snapshot.index.rawValue]
-            let name = numbers.map(Self.digits).joined(separator: "-")
+            let name = numbers.map { paddedHexadecimal($0) }.joined(separator: "-")
             try disk.replace("\(snapshots)/\(name).snap", with: Self.file(snapshot))
         } catch {
             throw .disk(error)
@@ -73,10 +74,5 @@ struct UpstreamFiles {
         } catch {
             fatalError("cannot encode the snapshot metadata file: \(error)")
         }
-    }
-
-    private static func digits(_ number: UInt64) -> String {
-        let text = String(number, radix: 16)
-        return String(repeating: "0", count: 16 - text.count) + text
     }
 }

@@ -1,6 +1,7 @@
 package import ClusterAPI
 import Crypto
 package import EtcdProto
+import Hex
 import SwiftProtobuf
 
 /// One part of the delta log as its name in the store tells of it:

@@ -1,5 +1,6 @@
 import Crypto
 import FoundationEssentials
+import Hex
 package import Storage
 
 /// Keys for backups, from a file with one on each line: 32 random bytes in Base64, as

@@ -1,4 +1,5 @@
 import Crypto
+import Hex
 package import Storage
 
 /// A snapshot file on its way into a store and back: compressed, then sealed if there is a key.

@@ -1,5 +1,6 @@
 import Crypto
 import FoundationEssentials
+import Hex
 
 /// How sealed objects look (AES-256-GCM):
 ///

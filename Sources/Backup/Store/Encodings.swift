@@ -1,12 +1,5 @@
 import Glibc
-
-/// Two lower-case digits for each byte.
-package func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
-    let digits = Array("0123456789abcdef".utf8)
-    var text: [UInt8] = []
-    for byte in bytes { text += [digits[Int(byte >> 4)], digits[Int(byte & 15)]] }
-    return String(decoding: text, as: UTF8.self)
-}
+import Hex
 
 /// As AWS signs it: all but letters, digits and `-._~` (RFC 3986, 2.3).
 func percentEncoded(_ text: String, keeping others: String = "") -> String {

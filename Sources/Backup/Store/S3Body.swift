@@ -1,6 +1,7 @@
 import Crypto
 import FoundationEssentials
 import HTTPClient
+import Hex
 import Storage
 
 /// The body of an S3 request, with its checksums.

@@ -2,6 +2,7 @@ package import ClusterAPI
 import Crypto
 import FoundationEssentials
 package import HTTPClient
+import Hex
 
 /// Signs S3 requests with AWS Signature Version 4.
 ///

@@ -1,3 +1,5 @@
+import Hex
+
 /// The number of a lease. Clients choose any but 0, which stands for "no lease".
 package struct LeaseID: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let rawValue: Int64
@@ -12,8 +14,7 @@ package struct LeaseID: Hashable, Comparable, Sendable, CustomStringConvertible 
 
     /// As etcd's tools write it: hexadecimal, at least 16 digits wide.
     package var description: String {
-        let digits = String(UInt64(bitPattern: rawValue), radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
+        paddedHexadecimal(UInt64(bitPattern: rawValue))
     }
 
     /// The key of its row in the `lease` bucket.

@@ -2,6 +2,7 @@ import Backup
 import ClusterAPI
 import Crypto
 import EtcdClient
+import Hex
 import NIOCore
 import NIOPosix
 import Planning

@@ -2,6 +2,7 @@ import Backup
 package import ClusterAPI
 import Crypto
 import Glibc
+import Hex
 import Planning
 package import Storage
 import Synchronization

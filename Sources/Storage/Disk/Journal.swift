@@ -1,4 +1,5 @@
 import Checksum
+import Hex
 import Raft
 
 /// A file of lines to which whole lines are added, each durable before `append` returns.
@@ -86,7 +87,6 @@ package final class Journal {
     private static func checksum(_ text: [UInt8]) -> [UInt8] {
         var crc = CRC32C()
         crc.update(text)
-        let digits = String(crc.value, radix: 16)
-        return Array((String(repeating: "0", count: 8 - digits.count) + digits).utf8)
+        return Array(paddedHexadecimal(crc.value).utf8)
     }
 }

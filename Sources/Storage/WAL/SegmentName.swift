@@ -1,3 +1,4 @@
+import Hex
 import Raft
 
 /// The name of a segment file, `<sequence>-<first index>.wal`, both in 16 hexadecimal digits. The
@@ -23,11 +24,6 @@ struct SegmentName: Hashable, CustomStringConvertible {
     }
 
     var description: String {
-        "\(Self.padded(sequence))-\(Self.padded(firstIndex.rawValue)).wal"
-    }
-
-    private static func padded(_ number: UInt64) -> String {
-        let digits = String(number, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
+        "\(paddedHexadecimal(sequence))-\(paddedHexadecimal(firstIndex.rawValue)).wal"
     }
 }
