@@ -38,11 +38,12 @@ let package = Package(
         // Level 0: values in, values out.
         .target(name: "Chance"),
         .target(name: "Checksum"),
+        .target(name: "EditDistance"),
         .target(name: "Hex"),
         .target(name: "ProtobufWire"),
         .target(name: "Raft", dependencies: ["ProtobufWire"]),
         .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
-        .target(name: "ClusterAPI"),
+        .target(name: "ClusterAPI", dependencies: ["EditDistance"]),
         .systemLibrary(
             name: "CLibYAML",
             pkgConfig: "yaml-0.1",
@@ -101,7 +102,8 @@ let package = Package(
             name: "Server",
             dependencies: [
                 "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
-                "ProtobufWire", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "ProtobufWire", "EditDistance", protobuf, nioCore, nioPosix, nioHTTP1, logging,
+                crypto,
             ]
         ),
         .target(

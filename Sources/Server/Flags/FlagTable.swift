@@ -1,3 +1,5 @@
+import EditDistance
+
 /// Every flag of etcd 3.4 to 3.6, and our own, with what it does here.
 package enum FlagTable {
     package static let all: [Flag] =
@@ -264,7 +266,7 @@ package enum FlagTable {
 
     /// The first flag whose name is close to a mistyped one, or nil when none is close.
     package static func nearest(to name: String, in table: [Flag] = all) -> Flag? {
-        let closest = table.map { ($0, EditDistance.between(name, $0.name)) }.min { $0.1 < $1.1 }
+        let closest = table.map { ($0, editDistance(name, $0.name)) }.min { $0.1 < $1.1 }
         guard let (flag, distance) = closest, distance <= max(2, name.count / 3) else { return nil }
         return flag
     }
