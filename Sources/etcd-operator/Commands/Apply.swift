@@ -32,15 +32,7 @@ struct Apply: AsyncParsableCommand {
         case off = "none"
     }
 
-    @Option(
-        name: [.customShort("f"), .customLong("filename")],
-        help: ArgumentHelp(
-            "A manifest, a directory of manifests, or - for standard input. Can be repeated.",
-            valueName: "path"
-        ),
-        completion: .file()
-    )
-    var paths: [String] = []
+    @OptionGroup var files: ManifestOptions
 
     @Option(
         defaultAsFlag: DryRun.server,
@@ -55,8 +47,8 @@ struct Apply: AsyncParsableCommand {
     @OptionGroup var state: StateOptions
 
     func run() async throws {
-        guard !paths.isEmpty else { throw ValidationError("specify the manifests with -f") }
-        let manifests = try Manifest.read(paths, namespace: namespace)
+        guard !files.paths.isEmpty else { throw ValidationError("specify the manifests with -f") }
+        let manifests = try Manifest.read(files.paths, namespace: namespace)
         let directory = try state.open()
         let isDryRun = (dryRun ?? .off) != .off
         var failures = ObjectFailures()

@@ -37,15 +37,7 @@ struct Delete: AsyncParsableCommand {
     @Argument(help: clusterHelp, completion: .clusterNames)
     var words: [String] = []
 
-    @Option(
-        name: [.customShort("f"), .customLong("filename")],
-        help: ArgumentHelp(
-            "A manifest, a directory of manifests, or - for standard input. Can be repeated.",
-            valueName: "path"
-        ),
-        completion: .file()
-    )
-    var paths: [String] = []
+    @OptionGroup var files: ManifestOptions
 
     @Flag(help: "Succeed if an object does not exist.")
     var ignoreNotFound = false
@@ -56,14 +48,14 @@ struct Delete: AsyncParsableCommand {
     @OptionGroup var state: StateOptions
 
     func validate() throws {
-        guard words.isEmpty != paths.isEmpty else {
+        guard words.isEmpty != files.paths.isEmpty else {
             throw ValidationError("expected either a cluster name or -f")
         }
-        if paths.isEmpty { _ = try ResourceKind.name(in: words) }
+        if files.paths.isEmpty { _ = try ResourceKind.name(in: words) }
     }
 
     func run() async throws {
-        guard paths.isEmpty else { return try await deleteManifests() }
+        guard files.paths.isEmpty else { return try await deleteManifests() }
         let directory = try state.open()
         let name = ClusterName(
             namespace: namespace ?? ClusterName.defaultNamespace,
@@ -76,7 +68,7 @@ struct Delete: AsyncParsableCommand {
     }
 
     private func deleteManifests() async throws {
-        let objects = try Manifest.read(paths, namespace: namespace).map { $0.reference }
+        let objects = try Manifest.read(files.paths, namespace: namespace).map { $0.reference }
         let directory = try state.open()
         let existing = try removeDeclarations(of: objects, in: directory)
         var failures = ObjectFailures()
