@@ -71,7 +71,7 @@ let package = Package(
             name: "Keyspace",
             dependencies: ["EtcdProto", "Checksum", "ProtobufWire", "Hex", protobuf]
         ),
-        .target(name: "Planning", dependencies: ["ClusterAPI"]),
+        .target(name: "Planning", dependencies: ["ClusterAPI", crypto]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
 
@@ -92,8 +92,7 @@ let package = Package(
             name: "Backup",
             dependencies: [
                 "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", "CZlib", "Hex",
-                protobuf,
-                crypto,
+                protobuf, crypto,
             ]
         ),
 
