@@ -58,7 +58,7 @@ extension Member {
             keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
             if entry.term == raft.basicStatus.term {
                 repeatReadRoundForNewTerm()
-                promoteLessor()
+                leases.promoteIfLeader()
             }
         case .request(let request):
             raiseSpaceAlarm(ifDueAfter: apply(request, at: entry)) {}
@@ -114,7 +114,7 @@ extension Member {
             term: entry.term.rawValue
         )
         if !outcome.changes.isEmpty { output.changes.append(outcome.changes) }
-        if case .success = outcome.result { noteLeases(in: request) }
+        if case .success = outcome.result { leases.applied(request) }
         // The write stands, since others may have room for it; its client learns that there is
         // none left here.
         if case .success = outcome.result, !quota.allows(request, size: spaceTaken) {

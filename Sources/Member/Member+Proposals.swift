@@ -97,6 +97,11 @@ extension Member {
         }
     }
 
+    /// Fails the pending proposals that were made with `asLeader`.
+    func withdrawLeaderProposals() {
+        for waiter in waiters.takeLeaders() { waiter.reply(.failure(.leaderChanged)) }
+    }
+
     /// Ends the waiting of those whose time is up.
     func expireRequests() {
         for waiter in waiters.takeExpired(at: now) {

@@ -16,15 +16,15 @@ extension Member {
         var budget = Budget(configuration.limits)
         repeat {
             hasNewWork = false
-            demoteLessorIfDeposed()
+            leases.demoteIfDeposed()
             tendUpkeep()
             flushProposals()
             beginReadRound()
             settle()
-            demoteLessorIfDeposed()
+            leases.demoteIfDeposed()
             applyCommitted(within: &budget)
             answerReads()
-            answerAppliedWaiters()
+            leases.answerAppliedWaiters()
             budget.spendRound()
         } while !budget.isSpent && (raft.hasReady || hasNewWork)
 

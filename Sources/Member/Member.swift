@@ -18,7 +18,7 @@ package import Storage
 /// Replies are called inside `turn` and `tick`; they may call `propose` and `read`, nothing else.
 ///
 /// Where to read on: `Member+Turn` (the loop), `+Proposals`, `+Reads`, `+Apply`, `+Membership`,
-/// `+Upkeep` (what a member does of its own accord), `+Leases`, `+Compaction`, `+Snapshots`,
+/// `+Upkeep` (what a member does of its own accord), `LeaseManager`, `+Compaction`, `+Snapshots`,
 /// `Startup` (what is true at start).
 package final class Member {
     package let configuration: MemberConfiguration
@@ -61,7 +61,7 @@ package final class Member {
     var upkeep = Upkeep()
     /// Nil when nothing is compacted without being asked for.
     var autoCompaction: AutoCompaction?
-    var leaseBook: LeaseBook
+    private(set) lazy var leases = LeaseManager(member: self)
 
     // Disks.
     let backend: any Backend
@@ -120,7 +120,6 @@ package final class Member {
             member: configuration.memberID,
             startMilliseconds: configuration.startMilliseconds
         )
-        leaseBook = LeaseBook(configuration.lessorRules)
         keyspace.leaseRules = configuration.leaseRules(in: state.membership.clusterVersion)
         output.removedSelf = state.membership.isRemoved(configuration.memberID)
         do {
@@ -166,8 +165,7 @@ extension Member {
         expireRequests()
         repeatReadRound()
         compactByItself()
-        if missed + 1 >= MemberConfiguration.trustedTicks { doubtLeadership() }
-        tendLeases(ticks: 1 + missed)
+        leases.tick(missed: missed)
         commitWaited = true
     }
 

@@ -1,0 +1,259 @@
+import EtcdProto
+import Keyspace
+import Logging
+import Raft
+
+/// Renews, expires and checkpoints leases on the leader. `Lessor` tracks the deadlines; this type
+/// decides when the member may act on them, and holds the requests that have to wait.
+///
+/// Replies may re-enter the member, so this is a class: a mutating method of a struct would hold
+/// exclusive access to the member's property while they run.
+final class LeaseManager {
+    private enum Leadership {
+        case confirmed
+        /// The member stalled long enough for another leader to be elected and to renew any lease.
+        /// No lease is renewed or expired until a quorum confirms this member's leadership.
+        case unconfirmed
+        /// A linearizable read is in flight to confirm it.
+        case confirming
+    }
+
+    private static let maxPendingRevocations = 1_000
+
+    private unowned let member: Member
+    private var lessor: Lessor
+    private var promotedTerm: Term?
+    private var leadership = Leadership.confirmed
+    /// Identifies the latest confirmation, so that the result of an earlier one is ignored.
+    private var confirmationRound = 0
+    private var leadershipWaiters: [(Bool) -> Void] = []
+    /// Renewals of expired leases, which are answered once the revocation is applied.
+    private var expiredRenewals: [LeaseID: [(Member.Renewal) -> Void]] = [:]
+    private var pendingRevocations = 0
+    private var appliedWaiters = AppliedWaiters()
+
+    /// `member` must be the only owner of the manager.
+    init(member: Member) {
+        self.member = member
+        lessor = Lessor(member.configuration.lessorRules)
+    }
+
+    /// Whether the member leads and the lessor was promoted in the current term.
+    private var isPrimary: Bool {
+        lessor.isPrimary && member.isLeader && promotedTerm == member.term
+    }
+
+    // MARK: Client requests
+
+    func renew(_ id: LeaseID, reply: @escaping (Member.Renewal) -> Void) {
+        confirmLeadership { [weak self] isLeader in
+            guard let self, isLeader else { return reply(.notPrimary) }
+            awaitApplied { [weak self] error in
+                if let error { return reply(.failed(error)) }
+                self?.finishRenewal(id, reply)
+            }
+        }
+    }
+
+    private func finishRenewal(_ id: LeaseID, _ reply: @escaping (Member.Renewal) -> Void) {
+        guard isPrimary else { return reply(.notPrimary) }
+        guard let lease = member.keyspace.lease(id) else { return reply(.notFound) }
+        if lessor.isExpired(id) {
+            expiredRenewals[id, default: []].append(reply)
+            return
+        }
+        guard lease.remainingTTL > 0 || lessor.isBeingCheckpointed(id) else {
+            lessor.renew(id)
+            return reply(.renewed(ttl: lease.grantedTTL))
+        }
+        // Clear the checkpoint first, or the next leader would grant only the checkpointed TTL.
+        proposeCheckpoints([(lease: id, remaining: 0)]) { [weak self] error in
+            if let error {
+                return reply(error == .leaderChanged ? .notPrimary : .failed(error))
+            }
+            self?.finishRenewal(id, reply)
+        }
+    }
+
+    func info(
+        _ id: LeaseID,
+        keys: Bool,
+        reply: @escaping (Result<Member.LeaseInfo?, EtcdError>) -> Void
+    ) {
+        awaitApplied { [weak self] error in
+            guard let self else { return }
+            if let error { return reply(.failure(error)) }
+            // A new leader may not have applied the grants of earlier terms yet.
+            guard isPrimary else { return reply(.failure(.leaderChanged)) }
+            guard let lease = member.keyspace.lease(id),
+                let remaining = lessor.remainingSeconds(id)
+            else { return reply(.success(nil)) }
+            let info = Member.LeaseInfo(
+                grantedTTL: lease.grantedTTL,
+                remainingTTL: remaining,
+                keys: keys ? lease.sortedKeys : []
+            )
+            reply(.success(info))
+        }
+    }
+
+    var ids: [LeaseID] {
+        isPrimary ? lessor.idsByDeadline : member.keyspace.allLeases.map(\.id)
+    }
+
+    /// Fails every waiting request, before the member is reopened.
+    func abandon() {
+        answerLeadershipWaiters(false)
+        failExpiredRenewals()
+        for reply in appliedWaiters.takeAll() { reply(.timeoutWaitAppliedIndex) }
+    }
+
+    private func failExpiredRenewals() {
+        let renewals = expiredRenewals
+        expiredRenewals = [:]
+        // Sorted, so that the order of replies is deterministic.
+        for id in renewals.keys.sorted() {
+            for reply in renewals[id] ?? [] { reply(.notPrimary) }
+        }
+    }
+
+    // MARK: Expiry and checkpoints
+
+    /// Advances the lease clock by one tick plus the `missed` ones, and proposes what is due.
+    func tick(missed: Int) {
+        let ticks = 1 + missed
+        if ticks >= MemberConfiguration.trustedTicks { doubtLeadership() }
+        lessor.advance(by: ticks)
+        for reply in appliedWaiters.takeExpired(at: member.now) { reply(.timeoutWaitAppliedIndex) }
+        demoteIfDeposed()
+        // A leader that is deposed before its promotion can have waiters too.
+        if !member.isLeader { answerLeadershipWaiters(false) }
+        guard isPrimary else { return }
+        guard leadership == .confirmed else { return requestConfirmation() }
+        let limit = Self.maxPendingRevocations - pendingRevocations
+        for id in lessor.takeExpired(atMost: limit) { proposeRevocation(of: id) }
+        let points = lessor.takeCheckpoints()
+        if !points.isEmpty { proposeCheckpoints(points) { _ in } }
+    }
+
+    func noticeLateness(ticks: Int) {
+        lessor.noticeLateness(ticks: ticks)
+        if ticks >= MemberConfiguration.trustedTicks { doubtLeadership() }
+    }
+
+    /// A failed revocation is retried, because the lessor reports the lease as expired again.
+    private func proposeRevocation(of id: LeaseID) {
+        var request = InternalRaftRequest()
+        request.leaseRevoke.id = id.rawValue
+        pendingRevocations += 1
+        member.propose(request, asLeader: true) { [weak self] result in
+            self?.pendingRevocations -= 1
+            guard case .failure(let error) = result, error != .leaseNotFound else { return }
+            self?.member.logger.warning(
+                "failed to revoke expired lease",
+                metadata: ["lease": "\(id)", "why": "\(error)"]
+            )
+        }
+    }
+
+    private func proposeCheckpoints(
+        _ points: [(lease: LeaseID, remaining: Int64)],
+        _ reply: @escaping (EtcdError?) -> Void
+    ) {
+        var request = InternalRaftRequest()
+        request.leaseCheckpoint.checkpoints = points.map { point in
+            var checkpoint = LeaseCheckpoint()
+            checkpoint.id = point.lease.rawValue
+            checkpoint.remainingTtl = point.remaining
+            return checkpoint
+        }
+        member.propose(request, asLeader: true) { result in
+            if case .failure(let error) = result { reply(error) } else { reply(nil) }
+        }
+    }
+
+    // MARK: Applied entries
+
+    /// Updates the lessor after the keyspace has applied `request` successfully.
+    func applied(_ request: InternalRaftRequest) {
+        if request.hasLeaseGrant {
+            let id = LeaseID(request.leaseGrant.id)
+            if let lease = member.keyspace.lease(id) { lessor.granted(lease) }
+        }
+        if request.hasLeaseRevoke {
+            let id = LeaseID(request.leaseRevoke.id)
+            lessor.revoked(id)
+            for reply in expiredRenewals.removeValue(forKey: id) ?? [] { reply(.notFound) }
+        }
+        if request.hasLeaseCheckpoint {
+            for point in request.leaseCheckpoint.checkpoints {
+                guard let lease = member.keyspace.lease(LeaseID(point.id)) else { continue }
+                lessor.checkpointed(lease)
+            }
+        }
+    }
+
+    /// Calls back once the current commit index is applied, or with an error after one second.
+    private func awaitApplied(_ reply: @escaping (EtcdError?) -> Void) {
+        guard member.appliedIndex < member.committedIndex else { return reply(nil) }
+        let deadline = member.now + member.configuration.ticks(milliseconds: 1_000)
+        appliedWaiters.add(member.committedIndex, until: deadline, reply)
+    }
+
+    func answerAppliedWaiters() {
+        for reply in appliedWaiters.takeReady(applied: member.appliedIndex) { reply(nil) }
+    }
+
+    // MARK: Leadership
+
+    /// Call when the first entry of the current term, and thus every earlier entry, is applied.
+    func promoteIfLeader() {
+        guard member.isLeader else { return }
+        lessor.promote(member.keyspace.allLeases, electionTicks: member.configuration.electionTicks)
+        promotedTerm = member.term
+        leadership = .confirmed
+        answerLeadershipWaiters(true)
+    }
+
+    /// Call before proposing or applying entries: a deposed leader must not revoke leases.
+    func demoteIfDeposed() {
+        guard lessor.isPrimary, !isPrimary else { return }
+        lessor.demote()
+        promotedTerm = nil
+        leadership = .confirmed
+        answerLeadershipWaiters(false)
+        member.withdrawLeaderProposals()
+        failExpiredRenewals()
+    }
+
+    func doubtLeadership() {
+        if member.isLeader { leadership = .unconfirmed }
+    }
+
+    /// Calls back with whether the member leads; after a stall, a quorum is consulted first.
+    private func confirmLeadership(_ reply: @escaping (Bool) -> Void) {
+        guard member.isLeader else { return reply(false) }
+        guard leadership != .confirmed else { return reply(true) }
+        leadershipWaiters.append(reply)
+        requestConfirmation()
+    }
+
+    private func requestConfirmation() {
+        guard leadership == .unconfirmed else { return }
+        leadership = .confirming
+        confirmationRound += 1
+        let (term, round) = (member.term, confirmationRound)
+        member.read { [weak self] error in
+            guard let self, leadership == .confirming, confirmationRound == round else { return }
+            let isConfirmed = error == nil && member.isLeader && member.term == term
+            leadership = isConfirmed ? .confirmed : .unconfirmed
+            answerLeadershipWaiters(isConfirmed)
+        }
+    }
+
+    private func answerLeadershipWaiters(_ isLeader: Bool) {
+        let waiting = leadershipWaiters
+        leadershipWaiters = []
+        for reply in waiting { reply(isLeader) }
+    }
+}
