@@ -22,8 +22,7 @@ extension Member {
         let barrier = logCompaction.barrier
         let isBarred = barrier >= log.firstIndex && durableAppliedIndex >= barrier
         guard durableAppliedIndex >= due || isLarge || isBarred else { return }
-        // A follower that is being sent a snapshot will need what comes behind it.
-        let isFree = snapshotsUnderWay.isEmpty && now >= keepsLogUntil
+        let isFree = !outgoingSnapshots.retainsLog(at: now)
         guard isFree || isLarge || isBarred else { return }
         logCompaction.consider(at: durableAppliedIndex)
         let target = isBarred ? max(compactionTarget, barrier) : compactionTarget

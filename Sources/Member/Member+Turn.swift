@@ -8,7 +8,7 @@ extension Member {
     /// gives what is left to the shell. `backendDue` says that the pending writes have waited long
     /// enough for a commit.
     package func turn(backendDue: Bool = false) -> Turn {
-        if installation == .done {
+        if installation.isDurable {
             output.mustReopen = true
             defer { output = Turn() }
             return output
@@ -57,7 +57,7 @@ extension Member {
             applyQueue.append(message)
         default:
             if message.kind == .snapshot {
-                orderSnapshot(message)
+                requestSnapshot(message)
             } else if message.kind == .vote {
                 logWrites.hold(message)
             } else {

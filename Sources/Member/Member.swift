@@ -69,11 +69,8 @@ package final class Member {
     /// Those who wait for this member's alarm that it has no space left.
     var spaceAlarmWaiters: [() -> Void] = []
     var logCompaction: LogCompaction
-    var installation = Installation.none
-    /// Followers to which the shell is sending a snapshot.
-    var snapshotsUnderWay: [MemberID] = []
-    /// The log is not cut off before.
-    var keepsLogUntil: Tick = 0
+    var installation = SnapshotInstallation()
+    var outgoingSnapshots = OutgoingSnapshots()
     /// The batch that the backend is committing, and the last entry in it.
     var backendBatch: (number: UInt64, applied: LogIndex)?
     /// The last entry whose effect is durable in the backend.
@@ -194,7 +191,7 @@ extension Member {
     /// The log's batches up to this number are durable.
     package func logged(_ number: UInt64) {
         deliver(logWrites.logged(number))
-        if case .logged(let marker) = installation, number >= marker { installation = .done }
+        installation.logged(number)
     }
 
     /// Messages to this peer do not arrive.
