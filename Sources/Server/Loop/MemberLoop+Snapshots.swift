@@ -6,9 +6,9 @@ import NIOCore
 import Raft
 import Storage
 
-/// Snapshots on their way to peers and from them, and what the last of them brings with it.
+/// Snapshot transfers to and from peers.
 extension MemberLoop {
-    /// A follower needs more than the log has.
+    /// Sends a snapshot to a follower that is behind the compacted Raft log.
     func sendSnapshot(_ message: Message) {
         let peer = MemberID(rawValue: message.to.rawValue)
         guard let link = transport.link(to: peer), let place = link.addresses.current else {
@@ -48,81 +48,22 @@ extension MemberLoop {
             }
     }
 
-    /// Makes room for a snapshot from a peer; nil while another is on its way.
+    /// Returns a receiver for a peer's snapshot, or nil if the member cannot accept one now.
     func receiveSnapshot() throws(DiskError) -> SnapshotReceiver? {
-        guard !isReceivingSnapshot, !isIdle else { return nil }
-        let receiver = SnapshotReceiver(self, try spool.create())
-        isReceivingSnapshot = true
-        return receiver
+        guard !isIdle, let file = try installer.beginReceiving(in: spool) else { return nil }
+        return SnapshotReceiver(self, file)
     }
 
-    /// The one on its way has ended, however it did. Rows that the log counts on must stay in
-    /// their place until the member has been opened anew, so no other is taken before that.
+    /// The incoming transfer has finished or failed.
     func snapshotReceived() {
-        isReceivingSnapshot = isInstalling
+        installer.endReceiving()
     }
 
-    /// The rows that belong to this message are prepared. False: they are of no use.
+    /// Offers the member a snapshot whose keyspace is prepared. Returns false if it is not needed.
     func install(_ message: Message) -> Bool {
         guard !isIdle else { return false }
-        isInstalling = member.install(message)
+        let isAccepted = installer.install(message, into: member)
         wake()
-        return isInstalling
-    }
-
-    /// The log begins with a snapshot: closes the files and opens them again, as the next start of
-    /// the process would. Connections stay; requests under way are told that it is not known what
-    /// became of them.
-    func reopen() {
-        logger.info("reopening WAL and backend after installing a snapshot")
-        let old = replica
-        old.member.abandon()
-        backendTimer?.cancel()
-        backendTimer = nil
-        let (log, backend) = (old.log, old.backend)
-        let closed = eventLoop.makeFutureWithTask {
-            log.stop()
-            await backend.stop()
-        }
-        reopening = closed
-        closed.assumeIsolated().whenComplete { _ in
-            backend.backend.close()
-            // What came in since then was taken by nobody.
-            old.member.abandon()
-            self.reopening = nil
-            self.isCommitting = false
-            self.isInstalling = false
-            self.isReceivingSnapshot = false
-            self.isBackendDue = false
-            guard !self.isStopped else { return }
-            do throws(Fatal) {
-                self.replica = try self.reopenReplica()
-            } catch {
-                return self.fail(error)
-            }
-            self.onReopened?()
-            self.greetPeers()
-        }
-    }
-
-    /// Tells a member that was opened anew who is there.
-    private func greetPeers() {
-        transport.update(member.membership)
-        for peer in transport.connected { connectionChanged(peer, isConnected: true) }
-        dropMaintenance()
-        wake()
-    }
-
-    /// Closes the files, after `halt`.
-    func closeFiles() -> EventLoopFuture<Void> {
-        let closed = reopening ?? eventLoop.makeSucceededVoidFuture()
-        return closed.assumeIsolated().flatMap {
-            let (log, backend) = (self.replica.log, self.replica.backend)
-            let closed = self.eventLoop.makeFutureWithTask {
-                log.stop()
-                await backend.stop()
-            }
-            return closed.assumeIsolated().map { backend.backend.close() }.nonisolated()
-        }.nonisolated()
+        return isAccepted
     }
 }

@@ -14,12 +14,12 @@ import Storage
 /// requests becomes one proposal, one write and one sync.
 final class MemberLoop {
     let eventLoop: any EventLoop
-    var replica: Replica
+    private(set) var replica: Replica
     let logger: Logger
     private(set) var transport: PeerTransport
     /// Where snapshots lie while they are sent or received.
     let spool: SnapshotSpool
-    let reopenReplica: () throws(Fatal) -> Replica
+    let installer: SnapshotInstaller
     private let heartbeat: TimeAmount
     /// Ends the process: nothing of the member may go on.
     private let onFatal: (Fatal) -> Void
@@ -31,23 +31,18 @@ final class MemberLoop {
     var onReopened: (() -> Void)?
 
     private var isTurnScheduled = false
-    var isStopped = false
-    /// A snapshot has been installed: files are closed and opened again, and nothing else is done.
-    var reopening: EventLoopFuture<Void>?
-    var isReceivingSnapshot = false
-    /// Raft has taken it, and the member is not opened anew yet.
-    var isInstalling = false
+    private(set) var isStopped = false
     private var ticker: Scheduled<Void>?
     private var nextTick = NIODeadline.now()
     private var hasPostponedTick = false
     /// Left out since the last tick.
     private var missedTicks = 0
-    var backendTimer: Scheduled<Void>?
+    private var backendTimer: Scheduled<Void>?
     var isBackendDue = false
     /// Requests and messages since the last turn: what would have to wait for an inline sync.
     private var inputs = 0
     /// A commit of the backend is under way.
-    var isCommitting = false
+    private(set) var isCommitting = false
     private var leaderWaiters: [UInt64: (id: MemberID?, done: (Bool) -> Void)] = [:]
     private var nextLeaderWaiter: UInt64 = 0
     /// Those who wait for what is applied to be in the backend, and for how many commits.
@@ -77,7 +72,7 @@ final class MemberLoop {
     ) {
         self.eventLoop = eventLoop
         self.replica = replica
-        reopenReplica = reopen
+        installer = SnapshotInstaller(openReplica: reopen)
         self.spool = spool
         self.logger = logger
         self.onFatal = onFatal
@@ -108,7 +103,7 @@ final class MemberLoop {
     var member: Member { replica.member }
     private var log: LogWriter { replica.log }
     var backend: BackendThread { replica.backend }
-    var isIdle: Bool { isStopped || reopening != nil }
+    var isIdle: Bool { isStopped || installer.isReopening }
 
     func start() {
         transport.start()
@@ -250,7 +245,7 @@ final class MemberLoop {
             return scheduleTick()
         }
         hasPostponedTick = false
-        if reopening == nil { member.tick(missed: missedTicks) }
+        if !installer.isReopening { member.tick(missed: missedTicks) }
         missedTicks = 0
         wake()
         nextTick = delay > heartbeat ? now + heartbeat : nextTick + heartbeat
@@ -389,6 +384,35 @@ final class MemberLoop {
         answerFlushes()
     }
 
+    // MARK: Reopening
+
+    /// Closes and reopens the replica after a snapshot is installed, as a restart would.
+    /// Connections stay open; pending requests fail.
+    private func reopen() {
+        logger.info("reopening WAL and backend after installing a snapshot")
+        member.abandon()
+        backendTimer?.cancel()
+        backendTimer = nil
+        installer.close(replica, on: eventLoop) { self.finishReopening() }
+    }
+
+    private func finishReopening() {
+        isCommitting = false
+        isBackendDue = false
+        guard !isStopped else { return }
+        do throws(Fatal) {
+            replica = try installer.openReplica()
+        } catch {
+            return fail(error)
+        }
+        onReopened?()
+        transport.update(member.membership)
+        // The new member starts without any record of the open connections.
+        for peer in transport.connected { connectionChanged(peer, isConnected: true) }
+        dropMaintenance()
+        wake()
+    }
+
     // MARK: Leadership
 
     /// Calls back with true when that member leads, with false when an election timeout is over.
@@ -439,6 +463,16 @@ final class MemberLoop {
         guard !isStopped else { return }
         halt()
         onFatal(fatal)
+    }
+
+    /// Closes the WAL and the backend. Call after `halt`.
+    func closeFiles() -> EventLoopFuture<Void> {
+        let closed = installer.closing ?? eventLoop.makeSucceededVoidFuture()
+        return closed.assumeIsolated().flatMap {
+            let backend = self.replica.backend
+            let stopped = self.replica.stopThreads(on: self.eventLoop)
+            return stopped.assumeIsolated().map { backend.backend.close() }.nonisolated()
+        }.nonisolated()
     }
 
     /// A member that was removed goes on for a second, so that others learn of it.
