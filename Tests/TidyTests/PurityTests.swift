@@ -3,7 +3,8 @@ import Testing
 /// What decides is pure, and a member's process carries no Foundation.
 @Suite struct PurityTests {
     static let pure = [
-        "Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Checksum", "StorageDoubles",
+        "Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Checksum", "EditDistance", "Hex",
+        "ProtobufWire", "StorageDoubles",
         "KeyspaceDoubles",
     ]
     /// What must run the same every time: it has a port for logs, but nothing else from outside.
