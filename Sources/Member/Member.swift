@@ -130,7 +130,7 @@ package final class Member {
         _ configuration: MemberConfiguration,
         _ state: RecoveredState
     ) -> RaftNode.Configuration {
-        var raft = RaftNode.Configuration(
+        RaftNode.Configuration(
             id: configuration.memberID.node,
             log: state.log,
             applied: state.applied,
@@ -146,8 +146,6 @@ package final class Member {
             readOnly: .safe,
             seed: configuration.seed
         )
-        raft.plantedBugs = configuration.plantedBugs
-        return raft
     }
 }
 

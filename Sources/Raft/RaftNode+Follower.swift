@@ -52,8 +52,7 @@ extension RaftNode {
             message.entries,
             behind: message.index,
             term: message.logTerm,
-            commit: message.commit,
-            ignoringTerm: configuration.plantedBugs.contains(.ignoresAppendTerm)
+            commit: message.commit
         )
         if let last {
             send(Message(kind: .appendResponse, to: message.from, index: last))
@@ -112,7 +111,6 @@ extension RaftNode {
             maxInflightMessages: tracker.maxInflightMessages,
             maxInflightBytes: tracker.maxInflightBytes
         )
-        tracker.plantedBugs = configuration.plantedBugs
         let changer = Result { () throws(ConfChangeError) in
             try ConfChanger.restoring(state, into: tracker, lastIndex: log.lastIndex)
         }

@@ -80,7 +80,6 @@ package struct RaftNode {
             maxInflightMessages: configuration.maxInflightMessages,
             maxInflightBytes: configuration.maxInflightBytes
         )
-        tracker.plantedBugs = configuration.plantedBugs
         timer = ElectionTimer(seed: configuration.seed)
         accepted = Accepted()
         do {

@@ -1,5 +1,4 @@
 package import Chance
-package import Raft
 
 /// Everything that a seed decides before a run begins.
 package struct Options: Sendable {

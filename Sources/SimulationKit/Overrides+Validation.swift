@@ -1,5 +1,3 @@
-import Raft
-
 extension Overrides {
     /// Why one of the overrides is invalid or would have no effect, in terms of the flags of
     /// `simulate`; nil if there is no such override.
@@ -38,6 +36,10 @@ extension Overrides {
             return noEffect("--bug \(mistake.rawValue)", outside: .operators)
         }
         for (name, bug) in PlantedBugs.all where bugs.contains(bug) {
+            if Self.coreOnlyBugs.contains(bug) {
+                if kind == nil || kind == .core { continue }
+                return noEffect("--bug \(name)", outside: .core)
+            }
             let isMissingInCore = kind == .core && !Self.coreBugs.contains(bug)
             if isOfOperators || isMissingInCore {
                 return noEffect("--bug \(name)", outside: .members)
@@ -63,9 +65,13 @@ extension Overrides {
         "\(option) has no effect in \(worlds); omit it, or use --world \(world.rawValue)"
     }
 
-    /// The bugs that have a hook in Raft or in the core world.
+    /// The bugs that need a leader's replication progress or log, which `Member` does not expose.
+    private static let coreOnlyBugs: PlantedBugs = [
+        .commitsOldTerms, .countsLearners, .ignoresOutgoing,
+    ]
+
+    /// The bugs that the core world injects as well as the members world.
     private static let coreBugs: PlantedBugs = [
-        .ignoresAppendTerm, .commitsOldTerms, .countsLearners, .ignoresOutgoing, .forgetsVote,
-        .answersBeforeSync, .forgetsConfState,
+        .ignoresAppendTerm, .forgetsVote, .answersBeforeSync, .forgetsConfState,
     ]
 }

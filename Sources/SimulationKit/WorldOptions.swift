@@ -1,5 +1,4 @@
 import Chance
-package import Raft
 
 /// How a world of members behaves. Times are in milliseconds of the world; inside it draws in
 /// microseconds.

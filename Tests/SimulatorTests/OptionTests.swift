@@ -14,6 +14,7 @@ import Testing
             ("--bug hastens", "use --world operators"),
             ("--world operators --bug forgetsVote", "--bug forgetsVote has no effect"),
             ("--world core --bug forgetsLeases", "--bug forgetsLeases has no effect"),
+            ("--world members --bug countsLearners", "use --world core"),
             ("--world operators --bug hastens --bug leaps", "only one operator bug"),
             ("--without wipe", "--without wipe has no effect"),
             ("--world operators --without partition", "--without partition has no effect"),

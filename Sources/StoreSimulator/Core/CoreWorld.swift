@@ -64,7 +64,7 @@ final class CoreWorld {
 
     private func configuration(_ machine: CoreMachine, run: Int) -> RaftNode.Configuration {
         let core = options.core
-        var configuration = RaftNode.Configuration(
+        return RaftNode.Configuration(
             id: machine.id,
             log: machine.store,
             applied: machine.store.snapshot.index,
@@ -79,8 +79,6 @@ final class CoreWorld {
             stepDownOnRemoval: core.stepsDownOnRemoval,
             seed: stage.seed.value ^ machine.id.rawValue << 32 ^ UInt64(run)
         )
-        configuration.plantedBugs = bugs
-        return configuration
     }
 }
 
@@ -413,7 +411,7 @@ extension CoreWorld {
                 message.term.rawValue,
                 message.index.rawValue
             ) { "receives from n\(message.from) \(message.summary)" }
-            update(index) { try? $0.step(message) }
+            update(index) { step(message, on: &$0) }
         } catch {
             stage.report("messages survive the wire", "\(error)")
         }

@@ -169,7 +169,6 @@ package final class Machine {
             configuration.leaseCheckpoint = true
             configuration.leaseCheckpointSeconds = seconds
         }
-        configuration.plantedBugs = options.bugs
         return configuration
     }
 

@@ -25,7 +25,10 @@ extension World {
     private func deliver(_ bytes: [UInt8], to index: Int) {
         guard let member = machines[index].member, !machines[index].isReopening else { return }
         do {
-            let message = try Message(decoding: bytes)
+            var message = try Message(decoding: bytes)
+            if options.bugs.contains(.ignoresAppendTerm) {
+                message.forgePreviousTerm { member.logTerm(at: $0) }
+            }
             stage.note(
                 .message,
                 index,

@@ -1,5 +1,5 @@
-/// Mistakes made on purpose, so that tests can show that the simulator finds them. Empty in every
-/// real node; the hooks are one test of a stored bit each, off the paths of entries and bytes.
+/// Bugs that the simulator injects to show that its checkers find them. It tampers with messages
+/// and stored state from outside, so the code under test has no branch for any of them.
 package struct PlantedBugs: OptionSet, Hashable, Sendable {
     package let rawValue: UInt32
 
@@ -7,7 +7,7 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
         self.rawValue = rawValue
     }
 
-    // Hooks in Raft.
+    // Bugs in consensus; see `CoreWorld+Bugs`.
 
     /// An append is taken although the entry before it has another term here.
     package static let ignoresAppendTerm = PlantedBugs(rawValue: 1 << 0)
@@ -15,10 +15,10 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
     package static let commitsOldTerms = PlantedBugs(rawValue: 1 << 1)
     /// A learner's acknowledgement counts as a voter's.
     package static let countsLearners = PlantedBugs(rawValue: 1 << 2)
-    /// In a joint configuration only the incoming voters are asked.
+    /// In a joint configuration, a majority of the incoming voters is enough to commit.
     package static let ignoresOutgoing = PlantedBugs(rawValue: 1 << 3)
 
-    // Hooks in the simulator's shells, at the ports.
+    // Bugs in storage, reads, watches and leases.
 
     /// The vote does not get into the log.
     package static let forgetsVote = PlantedBugs(rawValue: 1 << 8)
