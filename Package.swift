@@ -88,6 +88,7 @@ let package = Package(
             name: "EtcdClient",
             dependencies: ["GRPC", "EtcdProto", protobuf, nioCore]
         ),
+        .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
         .target(
             name: "Backup",
             dependencies: [
@@ -113,10 +114,30 @@ let package = Package(
             ]
         ),
         .target(
+            name: "MemberClient",
+            dependencies: ["Controller", "Planning", "EtcdClient", "EtcdProto", nioCore, nioPosix]
+        ),
+        .target(
+            name: "Machine",
+            dependencies: [
+                "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient", "Storage",
+                "Backup", "Checksum", "CLinux", "Hex", nioCore, nioPosix, crypto,
+            ]
+        ),
+        .target(
+            name: "BackupJobs",
+            dependencies: [
+                "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient",
+                "EtcdProto", "Storage", "Backup", "CLinux", "Hex", protobuf, nioCore, nioPosix,
+                crypto,
+            ]
+        ),
+        .target(
             name: "Operator",
             dependencies: [
-                "Planning", "ClusterAPI", "YAML", "EtcdClient", "EtcdProto", "Storage", "CLinux",
-                "Backup", "Checksum", "Hex", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "Planning", "ClusterAPI", "YAML", "EtcdClient", "Storage", "CLinux", "Checksum",
+                "BackupJobs", "Controller", "Machine", "MemberClient", nioCore, nioPosix, nioHTTP1,
+                logging,
             ]
         ),
 
@@ -135,7 +156,8 @@ let package = Package(
             name: "OperatorSimulator",
             dependencies: [
                 "SimulationKit", "Chance", "Operator", "Planning", "ClusterAPI", "Raft", "Storage",
-                "EtcdProto", "StorageDoubles", protobuf, logging,
+                "EtcdProto", "StorageDoubles", "BackupJobs", "Controller", "Machine", protobuf,
+                logging,
             ]
         ),
         .target(
@@ -148,8 +170,8 @@ let package = Package(
         .executableTarget(
             name: "etcd-operator",
             dependencies: [
-                "Operator", "ClusterAPI", "Planning", "YAML", "Storage", "Backup", arguments,
-                logging,
+                "Operator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning", "YAML",
+                "Storage", "Backup", arguments, logging,
             ]
         ),
         .executableTarget(
@@ -225,7 +247,8 @@ let package = Package(
             dependencies: [
                 "Operator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft", "GRPC",
                 "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
-                logging, nioCore, nioPosix, protobuf,
+                "BackupJobs", "Controller", "Machine", "MemberClient", logging, nioCore, nioPosix,
+                protobuf,
             ]
         ),
         .testTarget(

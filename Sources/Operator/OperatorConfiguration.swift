@@ -1,3 +1,5 @@
+import Machine
+
 /// What a local operator is started with.
 package struct OperatorConfiguration: Hashable, Sendable {
     /// Where everything is kept; made when it is absent.
@@ -23,13 +25,10 @@ package struct OperatorConfiguration: Hashable, Sendable {
         self.stopOnExit = stopOnExit
     }
 
-    /// Where a service of the machine keeps its state.
-    package static let serviceStateDirectory = "/var/lib/etcd-operator"
-
     /// For root `/var/lib/etcd-operator`; for others `$XDG_STATE_HOME/etcd-operator`, or the same
     /// below the home directory.
     package static var defaultStateDirectory: String {
-        if effectiveUser() == 0 { return serviceStateDirectory }
+        if effectiveUser() == 0 { return StateDirectory.servicePath }
         if let state = environment("XDG_STATE_HOME"), state.hasPrefix("/") {
             return "\(state)/etcd-operator"
         }

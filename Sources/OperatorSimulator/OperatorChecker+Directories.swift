@@ -1,4 +1,3 @@
-import Operator
 import Planning
 import SimulationKit
 import Storage

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Operator
+import Controller
 import Planning
 import SimulationKit
 import Storage

@@ -1,5 +1,5 @@
 import Chance
-import Operator
+import Controller
 import Planning
 import Raft
 import SimulationKit

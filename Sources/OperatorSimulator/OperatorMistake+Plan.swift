@@ -23,7 +23,10 @@ extension OperatorMistake {
             let running = seen.members.filter(\.isRunning).map(\.name)
             switch recovery.phase {
             case .stopping:
-                return act([running.isEmpty ? .chooseSurvivor : .stop(members: running)])
+                let survivor = seen.members.first { $0.walEnd != nil }?.name
+                return act([
+                    running.isEmpty ? .chooseSurvivor(member: survivor) : .stop(members: running)
+                ])
             case .salvaging: return act([.salvage])
             case .building: return act([.buildSeed])
             case .retiring: break
@@ -37,7 +40,7 @@ extension OperatorMistake {
         case .restartsAnother:
             guard case .read(let record) = seen.record, record.phase == .bootstrapped,
                 record.desired == .up, !seen.spec.paused, seen.spec.replicas > 0,
-                let electorate = Electorate(seen), electorate.hasQuorum, !electorate.isWhole,
+                VoterSet(seen).hasQuorum, !VoterSet(seen).isFullyHealthy,
                 let other = seen.members.first(where: { $0.isRunning && $0.probe.isServing })
             else { break }
             return act([.restart(member: other.name)])
@@ -101,7 +104,9 @@ extension OperatorMistake {
             target.spec.settings = seen.spec.settings
             return isStage ? act([.beginRollout(target)]) : plan
         case .swapsEngine:
-            guard case .read(let record) = seen.record, seen.surges(record) else { break }
+            guard case .read(let record) = seen.record, ClusterView(record, seen).isSurging else {
+                break
+            }
             let member = record.staying.first { member in
                 record.isOutdated(member) && seen.member(member.name)?.probe.isServing == true
             }

@@ -1,3 +1,5 @@
+import Controller
+import Machine
 import Operator
 import Planning
 import SimulationKit

@@ -1,5 +1,4 @@
 import ClusterAPI
-import Operator
 import Planning
 import Storage
 import StorageDoubles

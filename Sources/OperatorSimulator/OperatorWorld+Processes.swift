@@ -1,5 +1,5 @@
 import Chance
-import Operator
+import Machine
 import Planning
 import SimulationKit
 import Storage

@@ -1,6 +1,8 @@
 import Chance
 import ClusterAPI
+import Controller
 import Logging
+import Machine
 import Operator
 import Planning
 import SimulationKit
@@ -182,9 +184,9 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             while !next.isDead, let worker = next.worker {
                 lookAtSpecs(next)
                 next.disruptions = 0
-                let wait = await worker.pass()
+                let wait = await worker.reconcile()
                 if next.isDead { break }
-                if await worker.hasEnded {
+                if await worker.isFinished {
                     // As `LocalOperator` does it.
                     next.catalog.forget(Self.name)
                     next.worker = makeWorker(next, directory, ports, progress)
@@ -212,44 +214,31 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         next.cluster = cluster
         var uids = stage.seed.generator(for: 1_000 + UInt64(next.number))
         let firstUID = uids.next()
-        let executor = Executor(
-            directory: cluster,
+        return LocalWorker(
+            cluster,
             trash: "/state/trash",
-            runtime: runtime,
+            catalog: { next.catalog },
+            processes: runtime,
             members: members,
             programs: tools,
             tools: tools,
             ports: ports,
-            objection: { _ in nil },
+            adoptionBlocker: { _ in nil },
+            backupWork: SimulatedBackups(world: self, cluster: cluster),
+            planner: { [unowned self] seen in decide(seen) },
             clocks: clocks,
             newUID: { [unowned self] in
                 String(firstUID &+ UInt64(stage.now), radix: 16)
             },
-            logger: Self.silence
-        )
-        return ClusterWorker(
-            directory: cluster,
-            observer: ClusterObserver(
-                directory: cluster,
-                runtime: runtime,
-                members: members,
-                fleet: Fleet(),
-                clocks: clocks
-            ),
-            executor: executor,
-            planner: { [unowned self] seen in decide(seen) },
-            catalog: { next.catalog },
-            progress: progress,
-            clocks: clocks,
-            aside: { [stagehand] body in
+            background: { [stagehand] body in
                 _ = Task(executorPreference: stagehand) {
                     await body()
                     next.ring()
                 }
             },
-            backupWork: SimulatedBackups(world: self),
+            progress: progress,
             logger: Self.silence
-        )
+        ).worker
     }
 
     func startHelper() -> OperatorRun {
@@ -276,7 +265,14 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         if options.mistake == .clearsLeftovers, seen.record == .absent { clearLeftovers() }
         if options.mistake == .putsAwayEarly { putAwayEarly(seen) }
         let seen = isFull ? withBackup(seen) : seen
-        let plan = options.mistake?.plan(seen) ?? Planning.plan(seen)
+        var plan = Planning.plan(seen)
+        if let mistake = options.mistake {
+            let facts = plan.facts
+            plan = mistake.plan(seen)
+            plan.facts = facts
+        }
+        // The backup that `withBackup` invents has no store to run jobs on.
+        plan.jobs.removeAll { $0.kind != .fetching }
         checker.decides(plan, seen)
         if !plan.steps.isEmpty {
             let steps = plan.steps.map { "\($0)" }.joined(separator: ", ")
@@ -288,7 +284,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// No spec of this world names a store. While the volume is full there is a backup all the
     /// same, of a moment ago, so that the trash may go.
     private func withBackup(_ seen: Observation) -> Observation {
-        guard case .read(let record) = seen.record, Electorate(seen)?.isWhole == true else {
+        guard case .read(let record) = seen.record, VoterSet(seen).isFullyHealthy else {
             return seen
         }
         var seen = seen

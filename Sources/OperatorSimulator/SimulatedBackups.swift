@@ -1,5 +1,7 @@
+import BackupJobs
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 import Planning
 import SimulationKit
 import Storage
@@ -9,6 +11,7 @@ import StorageDoubles
 /// when the operator dies.
 struct SimulatedBackups: BackupWork {
     unowned let world: OperatorWorld
+    let cluster: ClusterDirectory
 
     func run(_ errand: BackupErrand) async throws(OperatorError) {
         // No spec of this world names a store.
@@ -19,7 +22,9 @@ struct SimulatedBackups: BackupWork {
     }
 
     /// It ends soon by itself.
-    func endFetching() {}
+    func cancelFetch() async {}
+
+    func dropFetchedSnapshot() async throws(OperatorError) { try cluster.dropPreparedRestore() }
 
     private func fetch(_ restore: ClusterSpec.Restore) async throws(OperatorError) {
         let process = world.startHelper()

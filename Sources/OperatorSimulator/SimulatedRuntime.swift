@@ -1,9 +1,10 @@
-import Operator
+import Controller
+import Machine
 import Planning
 import SimulationKit
 
 /// The processes of the world, as one run of the operator sees them.
-final class SimulatedRuntime: Runtime, @unchecked Sendable {  // because one thread drives the world
+final class SimulatedRuntime: ProcessHost, @unchecked Sendable {  // because one thread runs it
     private unowned let world: OperatorWorld
     private let run: OperatorRun
 

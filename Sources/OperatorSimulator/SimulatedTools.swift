@@ -1,5 +1,6 @@
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 import Planning
 import Raft
 import SimulationKit
@@ -19,12 +20,12 @@ struct SimulatedTools: RecoveryTools, ProgramStore {
         return EtcdVersion(3, isNew ? 7 : 5, 33)
     }
 
-    func pin(_ source: String) throws(OperatorError) -> MemberProgram.Pinned {
+    func pin(_ source: String) throws(OperatorError) -> PinnedBinary {
         let name = source.split(separator: "/").last ?? ""
-        return MemberProgram.Pinned(program: "\(name)-0/\(name)", sha256: source)
+        return PinnedBinary(program: "\(name)-0/\(name)", sha256: source)
     }
 
-    func path(of pinned: MemberProgram.Pinned, from source: String) throws(OperatorError)
+    func path(of pinned: PinnedBinary, from source: String) throws(OperatorError)
         -> String
     {
         "/state/bin/\(pinned.program)"

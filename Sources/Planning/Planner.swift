@@ -1,175 +1,153 @@
-/// The one next step of a cluster.
-///
-/// The ladder's order is the order of importance (safety rule 13). A rule that answers decides;
-/// one that returns nil has left its notes, and the next is asked.
+import ClusterAPI
+
+/// What to do next about one cluster. The same observation always gives the same plan.
 package func plan(_ seen: Observation) -> Plan {
-    var findings = Findings()
-    let ladder: [(Observation, inout Findings) -> Plan?] = [
-        trust, identify, note, pause, delete, restore, recover, stopOrHibernate, putBack, bootstrap,
-        rollBack, restart, quorumLost, busy, dismiss, corrupt, depart, replace, unhang, holdCopies,
-        purge, lead, learn, repair, makeRoom, scale, rollOut, maintain,
+    Planner().plan(seen)
+}
+
+/// `Observation -> ClusterView -> rules -> DisruptionBudget -> Plan`
+package struct Planner {
+    /// Proposes plans, best first, and records what it finds on the way.
+    package typealias Rule = @Sendable (ClusterView, inout Findings) -> [Proposal]
+
+    /// In order of priority. The first proposal that the budget allows becomes the plan.
+    private static let ladder: [Rule] = [
+        { $0.identify(&$1) },
+        { $0.report(&$1) },
+        // What the user asked for outranks healing (safety rule 14, down stays down).
+        { cluster, _ in cluster.spec.paused ? [Proposal(.paused)] : [] },
+        { $0.delete(&$1) },
+        { $0.restore(&$1) },
+        { $0.recover(&$1) },
+        { $0.stop(&$1) },
+        // Get members running.
+        { cluster, _ in cluster.returnMisplacedDirectories() },
+        { $0.bootstrap(&$1) },
+        { $0.rollBack($1) },
+        { $0.startStoppedMembers(&$1) },
+        { $0.handleQuorumLoss(&$1) },
+        { cluster, _ in cluster.awaitLongStep() },
+        // Heal.
+        { cluster, _ in cluster.removeUnstartedMembers() },
+        { $0.judgeCorruption(&$1) },
+        { $0.removeMarkedMembers(&$1) },
+        { $0.replaceFailedMembers($1) },
+        { $0.restartUnresponsiveMembers(&$1) },
+        { $0.awaitCorruptionVerdict($1) },
+        { cluster, _ in cluster.purgeTrash() },
+        { cluster, _ in cluster.replaceWeakLeader() },
+        { $0.advanceLearner(&$1) },
+        { $0.repairConfiguration($1) },
+        { $0.clearQuotaAlarm(&$1) },
+        // Converge on the spec.
+        { $0.scale($1) },
+        { $0.rollOut($1) },
+        { $0.maintain(&$1) },
     ]
-    for rule in ladder {
-        guard let proposed = rule(seen, &findings),
-            var plan = checkingData(proposed, seen, &findings)
-        else { continue }
-        if let next = findings.nextStart {
-            plan.recheckAfter = min(plan.recheckAfter, next.recheckAfter)
+
+    private let rules: [Rule]
+
+    /// - Parameter rules: Nil for the operator's own.
+    package init(rules: [Rule]? = nil) {
+        self.rules = rules ?? Planner.ladder
+    }
+
+    package func plan(_ seen: Observation) -> Plan {
+        var findings = Findings()
+        guard case .read(var record) = seen.record else {
+            var plan = distrust(seen, &findings) ?? create(seen, &findings)
+            plan.notes = findings.notes
+            return plan
         }
+        let facts = Fact.unrecorded(in: record, seen)
+        record.apply(facts)
+        let cluster = ClusterView(record, seen)
+        var plan = distrust(seen, &findings) ?? choose(cluster, &findings)
         plan.notes = findings.notes
-        if plan.phase == .recovering, let wish = findings.wish(seen) { plan.phase = wish }
+        plan.facts = facts
+        plan.jobs = cluster.backupJobs(beside: plan.steps)
+        plan.dropsFetchedSnapshot = cluster.hasUnusedSnapshot
         return plan
     }
-    return steady(seen, findings)
-}
 
-/// What the rules have found so far.
-struct Findings {
-    var notes: [Note] = []
-    /// Members that must not be touched, and why.
-    private(set) var blocked: [String: Note] = [:]
-
-    /// What is waited for when nothing else is to be done: the next start of a member that fails.
-    var nextStart: Plan?
-
-    /// Members whose data is lost, damaged or wrong.
-    private(set) var losses: [String: (cause: Departure.Cause, why: String)] = [:]
-    /// Why nobody knows yet whose data is right; nil: nobody asks.
-    var undecided: String?
-    /// Members that somebody else took off the cluster's list.
-    private(set) var removed: Set<String> = []
-
-    mutating func note(
-        _ weight: Note.Weight,
-        _ reason: String,
-        _ message: String,
-        member: String = ""
-    ) {
-        notes.append(Note(weight, reason, message, member: member))
-    }
-
-    /// What the user asked for, when nothing is wrong but that it is not there yet.
-    func wish(_ seen: Observation) -> Plan.Phase? {
-        guard case .read(let record) = seen.record,
-            !notes.contains(where: { $0.weight == .degraded })
-        else { return nil }
-        let absent = record.staying.filter { member in
-            member.isVoter && seen.member(member.name)?.probe.isServing != true
+    private func choose(_ cluster: ClusterView, _ findings: inout Findings) -> Plan {
+        findings.noteRejection(cluster.seen)
+        for rule in rules {
+            for proposal in rule(cluster, &findings) {
+                switch DisruptionBudget(cluster, findings).verdict(on: proposal) {
+                case .allowed:
+                    return cluster.completed(proposal.plan, findings)
+                case .compareFirst(let reason):
+                    let compare = Proposal.act(.compareHashes, because: reason, proposal.plan.phase)
+                    return cluster.completed(compare.plan, findings)
+                case .refused(let note):
+                    if let note { findings.add(note) }
+                case .awaitingData(let note):
+                    findings.add(note)
+                    findings.waitIfIdle(DataCheck.wait(because: note.message, proposal.plan.phase))
+                }
+            }
         }
-        if notes.contains(where: { $0.reason == rollingOut || $0.reason == adopting }) {
-            let isMeant = absent.allSatisfy { $0.next != nil || $0.lastGood != nil }
-            return isMeant ? .rollingOut : nil
+        return cluster.idlePlan(findings)
+    }
+
+    /// Nothing is decided on state that cannot be read.
+    private func distrust(_ seen: Observation, _ findings: inout Findings) -> Plan? {
+        if case .unusable(let why) = seen.record {
+            return findings.refuse(.recordUnusable, why).plan
         }
-        return absent.isEmpty && notes.contains { $0.reason == scaling } ? .scaling : nil
-    }
-
-    /// Keeps the member's files and processes from being touched by any later rule.
-    mutating func block(_ member: String, _ reason: String, _ message: String) {
-        guard blocked[member] == nil else { return }
-        let note = Note(.degraded, reason, message, member: member)
-        blocked[member] = note
-        notes.append(note)
-    }
-
-    /// The member must not run again; `replace` finds another for its place when it can.
-    mutating func lose(_ member: String, _ cause: Departure.Cause, _ message: String) {
-        losses[member] = (cause, message)
-        block(member, cause.reason, message)
-    }
-
-    mutating func remove(_ member: String, _ message: String) {
-        removed.insert(member)
-        block(member, "MemberRemoved", message)
-    }
-
-    /// What nothing is done for while a member is blocked; nil when none is.
-    func refusal(_ phase: Plan.Phase = .refused) -> Plan? {
-        guard let first = blocked.keys.sorted().first, let note = blocked[first] else { return nil }
-        return .refuse(note.reason, because: note.message, phase)
-    }
-}
-
-extension Plan {
-    /// Steps to take now; look again soon for what came of them.
-    static func act(_ steps: [Step], because reason: String, _ phase: Phase) -> Plan {
-        // The end of a process is an event of its own; what a step changed is seen at once.
-        let takesTime = steps.contains(where: \.endsProcess)
-        let delay: Duration = takesTime ? .seconds(1) : .milliseconds(100)
-        return Plan(steps: steps, reason: reason, phase: phase, recheckAfter: delay)
-    }
-
-    /// The operator brought something about that needs time.
-    static func wait(
-        for what: String,
-        because reason: String,
-        _ phase: Phase,
-        recheckAfter: Duration = .seconds(2)
-    ) -> Plan {
-        Plan(reason: reason, waitingFor: what, phase: phase, recheckAfter: recheckAfter)
-    }
-
-    /// The operator does nothing before somebody changes something.
-    static func refuse(
-        _ word: String,
-        because reason: String,
-        _ phase: Phase = .refused
-    ) -> Plan {
-        Plan(reason: reason, blockedBy: word, phase: phase, recheckAfter: .seconds(10))
-    }
-}
-
-/// Nothing to do.
-private func steady(_ seen: Observation, _ findings: Findings) -> Plan {
-    guard case .read(let record) = seen.record else {
-        fatalError("no rule decided about \(seen.name), which has no record")
-    }
-    let starting = seen.members.filter { $0.isRunning && !$0.probe.isServing }
-    var plan: Plan
-    if let next = findings.nextStart {
-        plan = next
-    } else if let first = starting.first {
-        let soon = starting.contains { $0.isYoung(at: seen.now) }
-        plan = .wait(
-            for: "\(first.name) to become healthy",
-            because: "\(starting.count) of \(counted(record.members.count, "member")) not healthy",
-            .recovering,
-            recheckAfter: soon ? .milliseconds(200) : .milliseconds(500)
-        )
-    } else if let refusal = findings.refusal(seen.serving.isEmpty ? .recovering : .running) {
-        plan = refusal
-    } else {
-        plan = Plan(
-            reason: "\(counted(record.members.count, "member")) healthy",
-            phase: .running,
-            recheckAfter: .seconds(10)
-        )
-    }
-    plan.notes = findings.notes
-    return plan
-}
-
-extension Departure.Cause {
-    /// One word for conditions and events.
-    package var reason: String {
-        switch self {
-        case .scaledDown: "ScaledDown"
-        case .dataLost: "DataLost"
-        case .dataDamaged: "DataDamaged"
-        case .dataDiffers: "DataDiffers"
-        case .unhealthy: "MemberUnhealthy"
-        case .removed: "MemberRemoved"
-        case .fellBehind: "LearnerFellBehind"
+        if case .read(let record) = seen.record, let flaw = record.flaw {
+            return findings.refuse(.recordUnusable, "cluster.json is inconsistent: \(flaw)").plan
         }
+        guard let why = seen.processesUnknown else { return nil }
+        findings.note(.degraded, .processesUnknown, why)
+        return Proposal.wait(for: "the process table to be readable", because: why, .pending).plan
     }
 }
 
-extension MemberObservation {
-    /// Started so recently that the next look should come soon.
-    func isYoung(at now: Instant) -> Bool {
-        if case .running(_, let since) = process {
-            now.monotonic - since < .seconds(10)
-        } else {
-            false
+extension ClusterView {
+    /// Only starts and recovery run beside a long step: its member may not respond meanwhile.
+    fileprivate func awaitLongStep() -> [Proposal] {
+        guard let step = seen.underWay else { return [] }
+        return [.wait(for: step.end, because: "a long-running step is in progress", .running)]
+    }
+
+    fileprivate func completed(_ chosen: Plan, _ findings: Findings) -> Plan {
+        var plan = chosen
+        if let wait = findings.idleWait {
+            plan.recheckAfter = min(plan.recheckAfter, wait.plan.recheckAfter)
         }
+        if plan.phase == .recovering, let phase = requestedPhase(findings) { plan.phase = phase }
+        return plan
+    }
+
+    /// Scaling and rollouts use the steps of healing. This is the phase to report when they alone
+    /// explain the cluster's state.
+    private func requestedPhase(_ findings: Findings) -> Plan.Phase? {
+        guard !findings.notes.contains(where: { $0.weight == .degraded }) else { return nil }
+        let absent = members.filter { $0.lifecycle == .voter && $0.health != .healthy }
+        if findings.has(.rollingOut) || findings.has(.adopting) {
+            return absent.allSatisfy { $0.update != .current } ? .rollingOut : nil
+        }
+        return absent.isEmpty && findings.has(.scaling) ? .scaling : nil
+    }
+
+    /// The plan when no rule has one.
+    fileprivate func idlePlan(_ findings: Findings) -> Plan {
+        if let wait = findings.idleWait { return wait.plan }
+        let total = counted(members.count, "member")
+        let starting = members.filter { $0.isRunning && $0.health != .healthy }
+        if let first = starting.first {
+            let isRecent = starting.contains { member in
+                member.observed.startedAt.map { elapsed(since: $0) < .seconds(10) } ?? false
+            }
+            return Proposal.wait(
+                for: "\(first.name) to become healthy",
+                because: "\(starting.count) of \(total) not healthy",
+                recheckAfter: .milliseconds(isRecent ? 200 : 500)
+            ).plan
+        }
+        return findings.blockedProposal(seen.serving.isEmpty ? .recovering : .running)?.plan
+            ?? Plan(reason: "\(total) healthy", phase: .running, recheckAfter: .seconds(10))
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 
 /// Help for the argument that names a cluster.
 let clusterHelp = ArgumentHelp(

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
+import Controller
 import Glibc
-import Operator
 import Synchronization
 
 /// Why a command did not do what was asked, with the exit code for scripts.

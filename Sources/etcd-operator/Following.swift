@@ -1,6 +1,6 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
+import Machine
 
 /// Whether a command goes on.
 struct WatchOptions: ParsableArguments {

@@ -1,5 +1,7 @@
+import BackupJobs
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 
 /// A kind of resource that `get` lists from the state directory.
 protocol ListedResource: Printable, Equatable {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 
 /// Whose logs are meant: `CLUSTER`, `MEMBER`, `CLUSTER/MEMBER`, `member/MEMBER` or
 /// `etcdcluster/CLUSTER`.

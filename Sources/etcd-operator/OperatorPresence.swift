@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 
 /// Whether an operator is at work on a state directory. For notes only: it may end or begin at any

@@ -1,5 +1,7 @@
 import ArgumentParser
+import BackupJobs
 import ClusterAPI
+import Machine
 import Operator
 
 /// What `get` lists: the two resource kinds, and the parts of a cluster.

@@ -1,5 +1,7 @@
 import ArgumentParser
+import BackupJobs
 import ClusterAPI
+import Machine
 
 /// A kind of resource as users name it: `etcdclusters`, `etcdcluster` or `ec`, optionally followed
 /// by the API group, as in `etcdclusters.etcd-operator.dev`.

@@ -1,6 +1,8 @@
 import Backup
+import BackupJobs
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 import Planning
 
 /// Reports before the spec is edited what the operator would refuse after fetching the snapshot.

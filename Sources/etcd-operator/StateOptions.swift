@@ -1,5 +1,8 @@
 import ArgumentParser
+import BackupJobs
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 
 /// Where a command finds the operator's state.

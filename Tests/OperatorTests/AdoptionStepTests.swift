@@ -1,5 +1,7 @@
 import ClusterAPI
+import Controller
 import Foundation
+import Machine
 import Operator
 import Planning
 import Storage

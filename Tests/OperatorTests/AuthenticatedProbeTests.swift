@@ -1,8 +1,9 @@
+import Controller
 import EtcdClient
 import EtcdProto
 import GRPC
+import MemberClient
 import NIOPosix
-import Operator
 import Planning
 import SwiftProtobuf
 import Testing

@@ -1,9 +1,11 @@
 import Backup
+import BackupJobs
 import ClusterAPI
+import Controller
 import EtcdProto
 import FoundationEssentials
 import Glibc
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles

@@ -1,8 +1,10 @@
 import Backup
+import BackupJobs
 import ClusterAPI
+import Controller
 import EtcdProto
 import FoundationEssentials
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles

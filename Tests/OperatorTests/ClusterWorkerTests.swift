@@ -1,5 +1,7 @@
 import ClusterAPI
+import Controller
 import Logging
+import Machine
 import NIOCore
 import NIOPosix
 import Operator
@@ -13,8 +15,10 @@ import Testing
 final class Workshop: Sendable {
     let disk: MemoryDisk
     let members: FakeMembers
-    let worker: ClusterWorker
+    let local: LocalWorker
     let cluster: ClusterDirectory
+
+    var worker: ClusterWorker { local.worker }
 
     /// - Parameter disk: What an earlier operator has left.
     init(disk: MemoryDisk = MemoryDisk()) throws {
@@ -25,19 +29,16 @@ final class Workshop: Sendable {
         let shared = Shared()
         let members = members
         let directory = cluster
-        worker = ClusterWorker(
-            directory: directory,
-            observer: ClusterObserver(
-                directory: directory,
-                runtime: members,
-                members: SilentMembers(),
-                fleet: Operator.Fleet()
-            ),
-            executor: Executor(
-                on: directory,
-                runtime: members
-            ),
+        local = LocalWorker(
+            directory,
+            trash: "/state/trash",
             catalog: { shared.catalog.withLock { $0 } },
+            processes: members,
+            members: SilentMembers(),
+            programs: FakePrograms(),
+            tools: NoTools(),
+            ports: Ports(records: []) { _, _ in .free },
+            adoptionBlocker: { _ in nil },
             progress: progress,
             logger: Fleet.logger
         )
@@ -74,7 +75,7 @@ final class Workshop: Sendable {
     /// Passes until the members run.
     func bringUp(_ spec: String = "replicas: 3") async throws {
         declare(spec)
-        for _ in 0..<3 { _ = await worker.pass() }
+        for _ in 0..<3 { _ = await worker.reconcile() }
         #expect(members.running.count == 3)
     }
 
@@ -90,9 +91,9 @@ final class Workshop: Sendable {
                         return (index, error)
                     }
                 }
-                while await worker.waiting <= index { await Task.yield() }
+                while await worker.pendingCommands <= index { await Task.yield() }
             }
-            for _ in 0..<passes { _ = await worker.pass() }
+            for _ in 0..<passes { _ = await worker.reconcile() }
             var answers = [OperatorError?](repeating: nil, count: commands.count)
             for try await (index, answer) in group { answers[index] = answer }
             return answers
@@ -111,7 +112,7 @@ final class Workshop: Sendable {
         #expect(try shop.cluster.record()?.desired == .down)
         // Nor does a later change of the record.
         shop.declare("replicas: 3, healing: { unhealthyAfter: 2m }")
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
         #expect(try shop.cluster.record()?.desired == .down)
         #expect(shop.members.running.isEmpty)
     }
@@ -123,23 +124,23 @@ final class Workshop: Sendable {
         try await shop.bringUp()
         let engine = "engine: { type: etcd, etcd: { binary: /bin/etcd, version: VERSION } }"
         shop.declare("replicas: 5, " + engine.replacing("VERSION", with: "'3.6'"))
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
         let record = try #require(try shop.cluster.record())
         #expect(record.accepted.spec == ClusterSpec() && record.rollout == nil)
         let ready = try shop.cluster.status()?.condition(.ready)
         #expect(ready?.reason == "SpecRejected", "\(String(describing: ready))")
         #expect(ready?.message.contains("/specs/a.yaml: error: spec.engine.etcd.version") == true)
         #expect(ready?.message.contains("/bin/etcd is 3.5.1, not 3.6") == true)
-        #expect(shop.worker.rejection?.file == "/specs/a.yaml")
+        #expect(shop.local.rejection?.file == "/specs/a.yaml")
 
         shop.declare("replicas: 5, " + engine.replacing("VERSION", with: "'3.5'"))
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
         let accepted = try #require(try shop.cluster.record()).accepted
         #expect(accepted.spec.replicas == 5)
         #expect(accepted.spec.engine == .etcd(version: "3.5", binary: "/bin/etcd"))
         #expect(accepted.metadata.generation == record.accepted.metadata.generation + 1)
         #expect(try shop.cluster.status()?.condition(.ready)?.reason != "SpecRejected")
-        #expect(shop.worker.rejection == nil)
+        #expect(shop.local.rejection == nil)
     }
 
     @Test(.timeLimit(.minutes(1)))
@@ -148,10 +149,10 @@ final class Workshop: Sendable {
         try await shop.bringUp()
         shop.disk.setCapacity(0)
         shop.declare("replicas: 0")
-        for _ in 0..<2 { _ = await shop.worker.pass() }
+        for _ in 0..<2 { _ = await shop.worker.reconcile() }
         #expect(shop.members.running.count == 3)
         shop.disk.setCapacity(.max)
-        for _ in 0..<3 { _ = await shop.worker.pass() }
+        for _ in 0..<3 { _ = await shop.worker.reconcile() }
         #expect(shop.members.running.isEmpty)
         #expect(try shop.cluster.record()?.accepted.metadata.generation == 2)
     }
@@ -172,7 +173,7 @@ final class Workshop: Sendable {
         let unsure = try await shop.order(.delete)
         #expect(unsure[0]?.code == .refused && unsure[0]?.what.contains("still declares") == true)
         shop.declare("replicas: 3, paused: true")
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
         let paused = try await shop.order(.down)
         #expect(paused[0]?.code == .refused && paused[0]?.what.contains("is paused") == true)
         #expect(shop.members.running.count == 3)
@@ -193,7 +194,7 @@ final class Workshop: Sendable {
         try shop.cluster.save(record)
         let next = try Workshop(disk: shop.disk)
         next.declare("replicas: 3")
-        _ = await next.worker.pass()
+        _ = await next.worker.reconcile()
         if command == .delete { next.declare(nil) }
         let answer = try await next.order(command)
         #expect(answer[0]?.code == .refused && answer[0]?.what.contains("being adopted") == true)
@@ -222,7 +223,7 @@ final class Workshop: Sendable {
         }
         let next = try Workshop(disk: shop.disk)
         next.declare("replicas: 3")
-        for _ in 0..<3 { _ = await next.worker.pass() }
+        for _ in 0..<3 { _ = await next.worker.reconcile() }
         #expect(next.members.commands.isEmpty)
         #expect(try next.cluster.record() == nil)
         #expect(try next.cluster.status()?.condition(.degraded)?.reason == "BootstrapRefused")
@@ -244,7 +245,7 @@ final class Workshop: Sendable {
         try shop.disk.remove(shop.cluster.path + "/cluster.json")
         let next = try Workshop(disk: shop.disk)
         next.declare("replicas: 3")
-        for _ in 0..<3 { _ = await next.worker.pass() }
+        for _ in 0..<3 { _ = await next.worker.reconcile() }
         #expect(next.members.running.count == (last == .up ? 3 : 0))
         #expect(try next.cluster.record()?.desired == (last == .up ? .up : .down))
     }
@@ -260,7 +261,7 @@ final class Workshop: Sendable {
         let next = try Workshop(disk: shop.disk)
         next.members.startForeign(next.cluster.member("orders-1").data)
         next.declare("replicas: 3")
-        for _ in 0..<3 { _ = await next.worker.pass() }
+        for _ in 0..<3 { _ = await next.worker.reconcile() }
         #expect(next.members.running.isEmpty)
         #expect(try next.cluster.record()?.desired == .down)
     }
@@ -289,7 +290,7 @@ final class Workshop: Sendable {
         try shop.disk.remove(shop.cluster.path + "/cluster.json")
         let next = try Workshop(disk: shop.disk)
         next.declare("replicas: 3")
-        for _ in 0..<3 { _ = await next.worker.pass() }
+        for _ in 0..<3 { _ = await next.worker.reconcile() }
         #expect(next.members.running.isEmpty)
     }
 
@@ -300,7 +301,7 @@ final class Workshop: Sendable {
         let sentinel = shop.cluster.path + "/members/.sentinel"
         let uid = try shop.disk.read(sentinel)
         try shop.disk.remove(sentinel)
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
         #expect(try shop.disk.read(sentinel) == uid)
     }
 
@@ -316,7 +317,7 @@ final class Workshop: Sendable {
             try shop.disk.remove(shop.cluster.path + "/cluster.json")
             let next = try Workshop(disk: shop.disk)
             next.declare("replicas: 3")
-            _ = await next.worker.pass()
+            _ = await next.worker.reconcile()
             // Data that nobody knows the owner of may be anybody's.
             #expect(try shop.cluster.record()?.members.count == (left == "/log" ? 3 : nil))
         }
@@ -328,7 +329,7 @@ final class Workshop: Sendable {
         try await shop.bringUp()
         for data in shop.members.running { shop.members.end(data, .signal(9)) }
         shop.disk.setCapacity(0)
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
         #expect(shop.members.running.count == 3)
     }
 
@@ -344,7 +345,7 @@ final class Workshop: Sendable {
         #expect(answers[0]?.code == .refused && answers[0]?.what.contains("lock") == true)
         #expect(try shop.cluster.record()?.desired == .down)
         lock.release()
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
         #expect(try shop.cluster.status()?.phase == "Stopped")
     }
 
@@ -352,10 +353,10 @@ final class Workshop: Sendable {
     func `what failed before the first start is planned again as the spec is then`() async throws {
         let shop = try Workshop()
         shop.declare("replicas: 3")
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
         #expect(try shop.cluster.record()?.phase == .planned)
         shop.declare("replicas: 1, network: { basePort: 4000 }")
-        for _ in 0..<3 { _ = await shop.worker.pass() }
+        for _ in 0..<3 { _ = await shop.worker.reconcile() }
         let record = try #require(try shop.cluster.record())
         #expect(record.members.count == 1 && record.slots[0].clientPort == 4000)
         #expect(shop.members.running.count == 1)
@@ -366,18 +367,20 @@ final class Workshop: Sendable {
         let shop = try Workshop()
         try await shop.bringUp()
         shop.members.end(shop.cluster.member("orders-0").data, .code(65))
-        _ = await shop.worker.pass()
+        _ = await shop.worker.reconcile()
+        let first = try shop.cluster.status()?.condition(.degraded)
+        #expect(first?.message.contains("/damaged to retry it") == true)
         for data in shop.members.running { shop.members.end(data, .signal(9)) }
         let next = try Workshop(disk: shop.disk)
         next.declare("replicas: 3")
-        for _ in 0..<2 { _ = await next.worker.pass() }
+        for _ in 0..<2 { _ = await next.worker.reconcile() }
         #expect(next.members.running.count == 2)
         let condition = try next.cluster.status()?.condition(.degraded)
         #expect(condition?.reason == "DataDamaged")
         let mark = next.cluster.member("orders-0").path + "/damaged"
         #expect(condition?.message.contains("remove \(mark)") == true)
         try next.disk.remove(mark)
-        _ = await next.worker.pass()
+        _ = await next.worker.reconcile()
         #expect(next.members.running.count == 3)
     }
 
@@ -390,7 +393,7 @@ final class Workshop: Sendable {
         try shop.disk.removeAll(data)
         shop.members.end(data, .code(1))
         let starts = shop.members.commands.count
-        for _ in 0..<3 { _ = await shop.worker.pass() }
+        for _ in 0..<3 { _ = await shop.worker.reconcile() }
         #expect(shop.members.commands.count == starts)
         #expect(try shop.cluster.status()?.condition(.degraded)?.reason == "BootstrapRefused")
     }

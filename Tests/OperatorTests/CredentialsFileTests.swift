@@ -1,5 +1,5 @@
 import EtcdClient
-import Operator
+import Machine
 import Testing
 
 @Suite struct CredentialsFileTests {

@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 import Storage

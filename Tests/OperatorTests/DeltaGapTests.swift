@@ -1,7 +1,9 @@
 import Backup
+import BackupJobs
 import ClusterAPI
+import Controller
 import EtcdProto
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles
@@ -114,7 +116,7 @@ import Testing
         /// Prepares the restore after total data loss. Returns the source that its events name.
         func prepareRestore() async throws -> String {
             var wanted = ClusterSpec.Restore()
-            wanted.id = "\(dataLoss)1"
+            wanted.id = RestoreOrigin.dataLossID(incarnation: 1)
             wanted.backup = "latest"
             let job = RestoreJob(
                 of: Sample.name,

@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 import Storage
@@ -78,7 +80,8 @@ import Testing
     static let usingData: [Step] = [
         .start(member: "orders-0", as: .existing), .withdrawLaunch(member: "orders-0"), .discard,
         .trash(member: "orders-0"), .putAside(member: "orders-1", from: "orders-0"),
-        .putBack(member: "orders-1", from: "orders-0"), .chooseSurvivor, .salvage, .retireOld,
+        .putBack(member: "orders-1", from: "orders-0"), .chooseSurvivor(member: "orders-0"),
+        .salvage, .retireOld,
     ]
 
     @Test(arguments: usingData)

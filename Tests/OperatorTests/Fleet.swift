@@ -1,6 +1,7 @@
 import ClusterAPI
 import Glibc
 import Logging
+import Machine
 import Operator
 import Planning
 import Storage

@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import MemberClient
 import NIOCore
 import NIOPosix
 import Operator
@@ -23,7 +25,7 @@ import Testing
 
     /// What the fleet says to a cluster of which members fail since then.
     private func observe(
-        _ fleet: Operator.Fleet,
+        _ fleet: Controller.Fleet,
         _ name: String,
         failing: [Int?] = [nil, nil, nil],
         replacing: Bool = false,
@@ -58,7 +60,7 @@ import Testing
     }
 
     @Test func `rule 16: over a third at one time are a fault of the observer`() {
-        let fleet = Operator.Fleet()
+        let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [90, nil, nil])
         _ = observe(fleet, "b")
         #expect(observe(fleet, "c", failing: [95, 97, nil]).suspicion == nil)
@@ -71,18 +73,18 @@ import Testing
     }
 
     @Test func `rule 16: failures that come one after the other are those of members`() {
-        let fleet = Operator.Fleet()
+        let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [10, 30, 50])
         #expect(observe(fleet, "b", failing: [70, 90, nil]).suspicion == nil)
     }
 
     @Test func `rule 16: few members say nothing`() {
-        let fleet = Operator.Fleet()
+        let fleet = Controller.Fleet()
         #expect(observe(fleet, "a", failing: [90, 90, 90]).suspicion == nil)
     }
 
     @Test func `rule 15: the others that are being repaired are counted, and forgotten`() {
-        let fleet = Operator.Fleet()
+        let fleet = Controller.Fleet()
         #expect(observe(fleet, "a", replacing: true).replacing == 0)
         #expect(observe(fleet, "b", replacing: true).replacing == 1)
         #expect(observe(fleet, "c").replacing == 2)
@@ -97,7 +99,7 @@ import Testing
     }
 
     @Test func `rule 16: when all fail at one time two are repaired, and then the next`() {
-        let fleet = Operator.Fleet()
+        let fleet = Controller.Fleet()
         let names = ["a", "b", "c"].map { ClusterName(name: $0) }
         // Nobody was being repaired when all three of them looked.
         for name in names { #expect(observe(fleet, name.name).replacing == 0) }
@@ -105,33 +107,33 @@ import Testing
             member: "x",
             Departure(.dataLost, "", at: Timestamp(seconds: 0))
         )
-        #expect(names.map { fleet.takePlace(for: step, of: $0) == nil } == [true, true, false])
+        #expect(names.map { fleet.acquirePermit(for: step, of: $0) == nil } == [true, true, false])
         let awaited = "member replacement in 2 other clusters to finish"
-        #expect(fleet.takePlace(for: step, of: names[2]) == awaited)
+        #expect(fleet.acquirePermit(for: step, of: names[2]) == awaited)
         _ = observe(fleet, "a")
-        #expect(fleet.takePlace(for: step, of: names[2]) == nil)
+        #expect(fleet.acquirePermit(for: step, of: names[2]) == nil)
         // That there shall be fewer members is no repair.
         let fewer = Step.retire(
             member: "x",
             Departure(.scaledDown, "", at: Timestamp(seconds: 0))
         )
-        #expect(fleet.takePlace(for: fewer, of: ClusterName(name: "d")) == nil)
+        #expect(fleet.acquirePermit(for: fewer, of: ClusterName(name: "d")) == nil)
     }
 
     @Test func `rule 16: databases are written anew in two clusters at a time`() {
-        let fleet = Operator.Fleet()
+        let fleet = Controller.Fleet()
         let names = ["a", "b", "c"].map { ClusterName(name: $0) }
         let step = Step.defragment(member: "x")
-        #expect(names.map { fleet.takePlace(for: step, of: $0) == nil } == [true, true, false])
+        #expect(names.map { fleet.acquirePermit(for: step, of: $0) == nil } == [true, true, false])
         // A look while it goes on does not end it.
         _ = observe(fleet, "a")
-        #expect(fleet.takePlace(for: step, of: names[2]) != nil)
-        fleet.ended(step, of: names[0])
-        #expect(fleet.takePlace(for: step, of: names[2]) == nil)
+        #expect(fleet.acquirePermit(for: step, of: names[2]) != nil)
+        fleet.releasePermit(for: step, of: names[0])
+        #expect(fleet.acquirePermit(for: step, of: names[2]) == nil)
     }
 
     @Test func `rule 16: a cluster that was forgotten has no part in a suspicion`() {
-        let fleet = Operator.Fleet()
+        let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [90, 90, 90])
         #expect(observe(fleet, "b").suspicion != nil)
         fleet.forget(ClusterName(name: "a"))
@@ -157,7 +159,7 @@ import Testing
     }
 
     @Test func `few are backed up at one time, and one that hangs keeps nobody waiting for ever`() {
-        let fleet = Operator.Fleet()
+        let fleet = Controller.Fleet()
         let names = ["a", "b", "c", "d"].map { ClusterName(name: $0) }
         func begin(_ errand: BackupErrand.Kind, _ seconds: Int) -> [Bool] {
             names.map { fleet.begin(errand, of: $0, at: .seconds(seconds)) }

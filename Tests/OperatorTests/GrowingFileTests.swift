@@ -1,6 +1,7 @@
 import ClusterAPI
+import Controller
 import Glibc
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles

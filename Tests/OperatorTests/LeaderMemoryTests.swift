@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 import Storage
@@ -30,62 +32,62 @@ import Testing
         return seen
     }
 
-    private func losses(_ memory: LeaderMemory) -> [LeaderLoss] {
+    private func losses(_ memory: LeaderHistory) -> [LeaderLoss] {
         var blank = seen(0, term: 1, at: 0)
-        memory.tell(&blank)
+        memory.fill(&blank)
         return blank.leaderLosses
     }
 
     @Test func `rule 17: a leader that another follows has lost its office`() {
-        var memory = LeaderMemory()
-        memory.take(seen(0, term: 2, at: 1), record)
-        memory.take(seen(0, term: 2, at: 2), record)
+        var memory = LeaderHistory()
+        memory.update(seen(0, term: 2, at: 1), record)
+        memory.update(seen(0, term: 2, at: 2), record)
         #expect(losses(memory).isEmpty)
-        memory.take(seen(nil, term: 3, at: 3), record)
-        memory.take(seen(1, term: 3, at: 4), record)
+        memory.update(seen(nil, term: 3, at: 3), record)
+        memory.update(seen(1, term: 3, at: 4), record)
         #expect(losses(memory) == [LeaderLoss(member: "orders-0", at: .seconds(4))])
         // It came back between two looks: only the term tells.
-        memory.take(seen(1, term: 5, at: 5), record)
+        memory.update(seen(1, term: 5, at: 5), record)
         #expect(losses(memory).map(\.member) == ["orders-0", "orders-1"])
-        memory.take(seen(1, term: 5, at: 304), record)
+        memory.update(seen(1, term: 5, at: 304), record)
         #expect(losses(memory).count == 2)
-        memory.take(seen(1, term: 5, at: 305), record)
+        memory.update(seen(1, term: 5, at: 305), record)
         #expect(losses(memory).map(\.member) == ["orders-1"])
     }
 
     @Test func `rule 17: a leader that ended, or that was told to hand over, has lost nothing`() {
-        var memory = LeaderMemory()
-        memory.take(seen(0, term: 2, at: 1), record)
+        var memory = LeaderHistory()
+        memory.update(seen(0, term: 2, at: 1), record)
         var ended = seen(nil, term: 2, at: 2)
         ended.members[0].process = .none
-        memory.take(ended, record)
+        memory.update(ended, record)
         // By the time another leads it runs again.
         var back = seen(1, term: 3, at: 4)
         back.members[0].process = .running(processID: 9, since: .seconds(3))
-        memory.take(back, record)
+        memory.update(back, record)
         #expect(losses(memory).isEmpty)
-        memory.move(at: .seconds(5))
-        memory.take(seen(2, term: 4, at: 6), record)
+        memory.recordTransfer(at: .seconds(5))
+        memory.update(seen(2, term: 4, at: 6), record)
         #expect(losses(memory).isEmpty)
         var told = seen(2, term: 4, at: 6)
-        memory.tell(&told)
+        memory.fill(&told)
         #expect(told.leaderMovedAt == .seconds(5))
         // What happened while nobody watched is not counted.
-        memory.startAnew()
-        memory.take(seen(0, term: 9, at: 900), record)
+        memory.reset()
+        memory.update(seen(0, term: 9, at: 900), record)
         #expect(losses(memory).isEmpty)
     }
 
     @Test func `rule 17: slow syncs count for five minutes`() {
-        var memory = MemberMemory()
-        memory.noteSlowSyncs(2, at: .seconds(10))
-        memory.noteSlowSyncs(1, at: .seconds(20))
+        var memory = MemberHistory()
+        memory.recordSlowSyncs(2, at: .seconds(10))
+        memory.recordSlowSyncs(1, at: .seconds(20))
         var member = MemberObservation(name: "orders-0", directory: .intact)
-        memory.noteSlowSyncs(0, at: .seconds(310))
-        memory.tell(&member)
+        memory.recordSlowSyncs(0, at: .seconds(310))
+        memory.fill(&member)
         #expect(member.slowSyncs == 3)
-        memory.noteSlowSyncs(0, at: .seconds(311))
-        memory.tell(&member)
+        memory.recordSlowSyncs(0, at: .seconds(311))
+        memory.fill(&member)
         #expect(member.slowSyncs == 1)
     }
 

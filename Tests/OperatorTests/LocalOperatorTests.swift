@@ -1,5 +1,7 @@
 import ClusterAPI
+import Controller
 import Glibc
+import Machine
 import Operator
 import Planning
 import Storage

@@ -1,7 +1,8 @@
 import CLinux
 import ClusterAPI
+import Controller
 import Glibc
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles

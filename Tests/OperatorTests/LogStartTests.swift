@@ -1,6 +1,6 @@
 import Backup
+import BackupJobs
 import ClusterAPI
-import Operator
 import Planning
 import Testing
 

@@ -1,5 +1,5 @@
 import Glibc
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Foundation
+import Machine
 import Operator
 import Planning
 import TestKit

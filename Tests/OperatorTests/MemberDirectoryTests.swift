@@ -1,5 +1,6 @@
+import Controller
 import Foundation
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles

@@ -1,4 +1,7 @@
 import ClusterAPI
+import Controller
+import Machine
+import MemberClient
 import Operator
 import Planning
 import Storage
@@ -16,12 +19,12 @@ import Testing
             EtcdVersion(release) ?? EtcdVersion(0, 0)
         }
 
-        func pin(_ source: String) throws(OperatorError) -> MemberProgram.Pinned {
-            MemberProgram.Pinned(program: release, sha256: release)
+        func pin(_ source: String) throws(OperatorError) -> PinnedBinary {
+            PinnedBinary(program: release, sha256: release)
         }
 
         func path(
-            of pinned: MemberProgram.Pinned,
+            of pinned: PinnedBinary,
             from source: String
         ) throws(OperatorError) -> String {
             let path = "/state/bin/\(pinned.program)"
@@ -59,13 +62,9 @@ import Testing
 
         func run(_ step: Step, installed release: String) async throws -> Executor.Outcome {
             let executor = Executor(
-                directory: directory,
-                trash: "/state/trash",
+                on: directory,
                 runtime: processes,
-                members: SilentMembers(),
-                programs: Installed(release: release),
-                tools: NoTools(),
-                ports: Ports(records: []) { _, _ in .free }
+                programs: Installed(release: release)
             )
             var current = record
             defer { record = current }

@@ -1,5 +1,7 @@
 import ClusterAPI
-import Operator
+import Controller
+import Machine
+import MemberClient
 import Planning
 import Storage
 import StorageDoubles

@@ -1,7 +1,9 @@
 import ClusterAPI
+import Controller
 import Foundation
+import Machine
+import MemberClient
 import NIOPosix
-import Operator
 import Planning
 import Storage
 import StorageDoubles
@@ -18,11 +20,11 @@ import Testing
             try await FakePrograms().version(of: source)
         }
 
-        func pin(_ source: String) throws(OperatorError) -> MemberProgram.Pinned {
+        func pin(_ source: String) throws(OperatorError) -> PinnedBinary {
             try FakePrograms().pin(source)
         }
 
-        func path(of pinned: MemberProgram.Pinned, from source: String) throws(OperatorError)
+        func path(of pinned: PinnedBinary, from source: String) throws(OperatorError)
             -> String
         {
             embeddedPath

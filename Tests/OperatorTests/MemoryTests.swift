@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 import Testing
@@ -21,32 +23,32 @@ import Testing
     }
 
     /// What a member that is seen so looks like with all that is remembered of it.
-    private func told(_ memory: MemberMemory, _ verdict: Probe.Verdict = .unknown)
+    private func told(_ memory: MemberHistory, _ verdict: Probe.Verdict = .unknown)
         -> MemberObservation
     {
         var observed = member(verdict)
-        memory.tell(&observed)
+        memory.fill(&observed)
         return observed
     }
 
     @Test func `rule 16: failures are counted from the first of those in a row`() {
-        var memory = MemberMemory()
-        for second in [1, 2, 3] { memory.take(member(.unreachable), at: .seconds(second)) }
+        var memory = MemberHistory()
+        for second in [1, 2, 3] { memory.update(member(.unreachable), at: .seconds(second)) }
         #expect(told(memory).failures == 3 && told(memory).failingSince == .seconds(1))
-        memory.take(member(.serving), at: .seconds(4))
+        memory.update(member(.serving), at: .seconds(4))
         #expect(told(memory).failures == 0 && told(memory).failingSince == nil)
         #expect(told(memory).servingSince == .seconds(4) && told(memory).unservedSince == nil)
-        memory.take(member(.noLeader), at: .seconds(5))
+        memory.update(member(.noLeader), at: .seconds(5))
         #expect(told(memory).failures == 1 && told(memory).failingSince == .seconds(5))
         #expect(told(memory).servingSince == nil && told(memory).unservedSince == .seconds(5))
     }
 
     @Test func `rule 16: silence counts while the port takes connections, without a break`() {
-        var memory = MemberMemory()
+        var memory = MemberHistory()
         func look(at second: Int, isWithinReach: Bool) -> Duration? {
             var seen = member(.unreachable)
             seen.probe.isWithinReach = isWithinReach
-            memory.take(seen, at: .seconds(second))
+            memory.update(seen, at: .seconds(second))
             return told(memory).silentSince
         }
         #expect(look(at: 1, isWithinReach: false) == nil)
@@ -54,120 +56,116 @@ import Testing
         #expect(look(at: 3, isWithinReach: true) == .seconds(2))
         #expect(look(at: 4, isWithinReach: false) == nil)
         #expect(look(at: 5, isWithinReach: true) == .seconds(5))
-        memory.exit(ended(at: .seconds(6)), .signal(9))
+        memory.recordExit(exited(.signal(9), at: .seconds(6)))
         #expect(told(memory).silentSince == nil)
     }
 
     @Test func `rule 16: a member without a process does not fail its probes`() {
-        var memory = MemberMemory()
-        memory.take(member(.exited, running: false), at: .seconds(1))
+        var memory = MemberHistory()
+        memory.update(member(.exited, running: false), at: .seconds(1))
         #expect(told(memory).failures == 0 && told(memory).failingSince == nil)
         #expect(told(memory).unservedSince == .seconds(1))
         // What it failed before it ended says nothing about the process that follows.
-        memory.take(member(.unreachable), at: .seconds(2))
-        memory.exit(ended(at: .seconds(3)), .signal(9))
-        memory.take(member(.unreachable), at: .seconds(4))
+        memory.update(member(.unreachable), at: .seconds(2))
+        memory.recordExit(exited(.signal(9), at: .seconds(3)))
+        memory.update(member(.unreachable), at: .seconds(4))
         #expect(told(memory).failures == 1 && told(memory).failingSince == .seconds(4))
         // It has not served since, restart or not.
         #expect(told(memory).unservedSince == .seconds(1))
     }
 
-    private func ended(at moment: Duration, asked: Bool = false) -> EndedProcess {
-        EndedProcess(
-            status: .signal(9),
-            at: moment,
-            ranFor: .seconds(1),
-            witnessed: true,
-            wasAsked: asked
-        )
+    private func exited(_ cause: ExitCause, at time: Duration) -> MemberExit {
+        MemberExit(cause: cause, at: time, ranFor: .seconds(1), witnessed: true)
     }
 
     @Test func `rule 16: what lasted while nobody looked says nothing`() {
-        var memory = MemberMemory()
-        memory.take(member(.unreachable, applied: 5), at: .seconds(1))
-        memory.take(member(.unreachable, applied: 5), at: .seconds(2))
-        memory.startAnew(at: .seconds(9000))
+        var memory = MemberHistory()
+        memory.update(member(.unreachable, applied: 5), at: .seconds(1))
+        memory.update(member(.unreachable, applied: 5), at: .seconds(2))
+        memory.resetTimers(at: .seconds(9000))
         let failing = told(memory)
         #expect(failing.failures == 0 && failing.failingSince == .seconds(9000))
         #expect(failing.unservedSince == .seconds(9000) && failing.stalledSince == .seconds(9000))
-        var serving = MemberMemory()
-        serving.take(member(.serving), at: .seconds(1))
-        serving.startAnew(at: .seconds(9000))
+        var serving = MemberHistory()
+        serving.update(member(.serving), at: .seconds(1))
+        serving.resetTimers(at: .seconds(9000))
         #expect(told(serving).servingSince == .seconds(9000))
         #expect(told(serving).failingSince == nil && told(serving).unservedSince == nil)
     }
 
     @Test func `a restart is in vain until the member serves again`() {
-        var memory = MemberMemory()
-        memory.take(member(.serving), at: .seconds(1))
-        memory.noteRestart()
-        memory.exit(ended(at: .seconds(2), asked: true), .stopped)
+        var memory = MemberHistory()
+        memory.update(member(.serving), at: .seconds(1))
+        memory.recordRestart()
+        memory.recordExit(exited(.stopped, at: .seconds(2)))
         #expect(told(memory).vainRestarts == 1)
         // It is told to end until it does: that is one restart.
-        for _ in 0..<3 { memory.noteRestart() }
+        for _ in 0..<3 { memory.recordRestart() }
         #expect(told(memory).vainRestarts == 1)
-        memory.exit(ended(at: .seconds(3), asked: true), .stopped)
+        memory.recordExit(exited(.stopped, at: .seconds(3)))
         #expect(told(memory).vainRestarts == 2)
-        memory.take(member(.serving), at: .seconds(3))
+        memory.update(member(.serving), at: .seconds(3))
         #expect(!told(memory).wasRestartedInVain)
         // An end that nobody asked for is no restart, nor is one for another reason.
-        memory.exit(ended(at: .seconds(4)), .signal(9))
+        memory.recordExit(exited(.signal(9), at: .seconds(4)))
         #expect(!told(memory).wasRestartedInVain)
-        memory.exit(ended(at: .seconds(5), asked: true), .stopped)
+        memory.recordExit(exited(.stopped, at: .seconds(5)))
         #expect(!told(memory).wasRestartedInVain)
     }
 
     @Test func `who was stopped is on its way back until it serves, whatever its starts come to`() {
-        var memory = MemberMemory()
-        memory.exit(ended(at: .seconds(2), asked: true), .stopped)
-        memory.exit(ended(at: .seconds(3)), .noSpace(""))
+        var memory = MemberHistory()
+        memory.recordExit(exited(.stopped, at: .seconds(2)))
+        memory.recordExit(exited(.noSpace(""), at: .seconds(3)))
         #expect(told(memory).stoppedAt == .seconds(2))
-        memory.take(member(.serving), at: .seconds(4))
+        memory.update(member(.serving), at: .seconds(4))
         #expect(told(memory).stoppedAt == nil)
     }
 
     @Test func `another way to start a member is tried at once, unless it has failed before`() {
-        var memory = MemberMemory()
+        var memory = MemberHistory()
         func streak(afterStartWith flag: String) -> Int {
-            memory.note(LaunchRecord(program: "etcd", sha256: "", arguments: [flag]))
-            memory.exit(ended(at: .seconds(1)), .signal(9))
+            memory.recordLaunch(LaunchRecord(program: "etcd", sha256: "", arguments: [flag]))
+            memory.recordExit(exited(.signal(9), at: .seconds(1)))
             return told(memory).exits.streak
         }
         #expect(["--a", "--a", "--a"].map(streak) == [1, 2, 3])
         #expect(["--b", "--a", "--b", "--a"].map(streak) == [2, 3, 4, 5])
-        memory.take(member(.serving), at: .seconds(2))
+        memory.update(member(.serving), at: .seconds(2))
         #expect(["--b", "--a"].map(streak) == [2, 2])
     }
 
     @Test func `who waits for its first start has had no time to make progress in`() {
-        var memory = MemberMemory()
-        for second in [1, 50] { memory.take(member(.exited, running: false), at: .seconds(second)) }
-        memory.take(member(.unreachable), at: .seconds(60))
-        memory.take(member(.unreachable), at: .seconds(70))
+        var memory = MemberHistory()
+        for second in [1, 50] {
+            memory.update(member(.exited, running: false), at: .seconds(second))
+        }
+        memory.update(member(.unreachable), at: .seconds(60))
+        memory.update(member(.unreachable), at: .seconds(70))
         #expect(told(memory).stalledSince == .seconds(50))
         // Between two starts time goes on.
-        memory.exit(ended(at: .seconds(71)), .signal(9))
-        memory.take(member(.exited, running: false), at: .seconds(80))
+        memory.recordExit(exited(.signal(9), at: .seconds(71)))
+        memory.update(member(.exited, running: false), at: .seconds(80))
         #expect(told(memory).stalledSince == .seconds(50))
     }
 
     @Test func `who has applied nothing yet makes progress while it gets its copy`() {
-        var memory = MemberMemory()
+        var memory = MemberHistory()
         var joining = member(.unreachable)
         for (second, bytes) in [(1, 0), (50, 7), (90, 7)] as [(Int, Int64)] {
             joining.received = bytes
-            memory.take(joining, at: .seconds(second))
+            memory.update(joining, at: .seconds(second))
         }
         #expect(told(memory).stalledSince == .seconds(50))
     }
 
     @Test func `progress is a higher index, and silence is none`() {
-        var memory = MemberMemory()
-        memory.take(member(.noLeader, applied: 5), at: .seconds(1))
-        memory.take(member(.unreachable), at: .seconds(2))
-        memory.take(member(.noLeader, applied: 5), at: .seconds(3))
+        var memory = MemberHistory()
+        memory.update(member(.noLeader, applied: 5), at: .seconds(1))
+        memory.update(member(.unreachable), at: .seconds(2))
+        memory.update(member(.noLeader, applied: 5), at: .seconds(3))
         #expect(told(memory).stalledSince == .seconds(1))
-        memory.take(member(.noLeader, applied: 6), at: .seconds(4))
+        memory.update(member(.noLeader, applied: 6), at: .seconds(4))
         #expect(told(memory).stalledSince == .seconds(4))
     }
 
@@ -190,14 +188,14 @@ import Testing
         return seen
     }
 
-    private func told(_ memory: ClusterMemory, _ seen: Observation) -> Observation {
+    private func told(_ memory: ClusterHistory, _ seen: Observation) -> Observation {
         var seen = seen
-        memory.tell(&seen)
+        memory.fill(&seen)
         return seen
     }
 
     @Test func `rule 16: after a gap what lasts is counted anew`() {
-        var memory = ClusterMemory()
+        var memory = ClusterHistory(clocks: .machine)
         var seen = cluster(at: 10)
         for index in 0..<2 {
             seen.members[index].process = .none
@@ -207,23 +205,23 @@ import Testing
             clusterID: record.clusterID,
             entries: [.init(id: "f9", name: "", isLearner: true)]
         )
-        let away1 = memory.wasAway(until: .seconds(10))
+        let away1 = memory.detectGap(until: .seconds(10))
         #expect(!away1)
-        memory.take(seen, record)
-        let away2 = memory.wasAway(until: .seconds(130))
+        memory.update(seen, record)
+        let away2 = memory.detectGap(until: .seconds(130))
         #expect(!away2)
         #expect(told(memory, seen).quorumLostSince == .seconds(10))
         #expect(told(memory, seen).strangers == ["f9": .seconds(10)])
-        let away3 = memory.wasAway(until: .seconds(251))
+        let away3 = memory.detectGap(until: .seconds(251))
         #expect(away3)
         #expect(told(memory, seen).quorumLostSince == .seconds(251))
         #expect(told(memory, seen).strangers == ["f9": .seconds(251)])
-        let away4 = memory.wasAway(until: .seconds(252))
+        let away4 = memory.detectGap(until: .seconds(252))
         #expect(!away4)
     }
 
     @Test func `rule 5: when a lost directory comes back the others get their time anew`() {
-        var memory = ClusterMemory()
+        var memory = ClusterHistory(clocks: .machine)
         func look(at second: Int, lost: Range<Int>) -> Duration? {
             var seen = cluster(at: second)
             for index in lost {
@@ -231,7 +229,7 @@ import Testing
                 seen.members[index].probe = Probe(.exited)
                 seen.members[index].directory = .gone
             }
-            memory.take(seen, record)
+            memory.update(seen, record)
             return told(memory, seen).quorumLostSince
         }
         #expect(look(at: 10, lost: 0..<3) == .seconds(10))
@@ -244,31 +242,31 @@ import Testing
     }
 
     @Test func `rule 16: what did not serve while it was down counts from when it may again`() {
-        var memory = ClusterMemory()
+        var memory = ClusterHistory(clocks: .machine)
         let times: [(Int, isUp: Bool, isAnew: Bool)] = [
             (10, true, false), (11, false, false), (12, false, false), (13, true, true),
             (14, true, false),
         ]
         for (second, isUp, isAnew) in times {
-            let isAway = memory.wasAway(until: .seconds(second), isUp: isUp)
+            let isAway = memory.detectGap(until: .seconds(second), isUp: isUp)
             #expect(isAway == isAnew, "at \(second)")
         }
-        var member = MemberMemory()
-        member.noteRestart()
-        member.exit(ended(at: .seconds(2), asked: true), .stopped)
-        member.startAnew(at: .seconds(3))
+        var member = MemberHistory()
+        member.recordRestart()
+        member.recordExit(exited(.stopped, at: .seconds(2)))
+        member.resetTimers(at: .seconds(3))
         #expect(!told(member).wasRestartedInVain)
     }
 
     @Test func `a clock that was set is told from one that goes`() {
-        var memory = ClusterMemory()
+        var memory = ClusterHistory(clocks: .machine)
         var steps: [Duration?] = []
         for (monotonic, wall) in [(10, 1000), (20, 1010), (30, 4620), (40, 4630), (50, 1040)] {
             let now = Instant(
                 monotonic: .seconds(monotonic),
                 wall: Timestamp(seconds: Int64(wall))
             )
-            steps.append(memory.clockStep(at: now))
+            steps.append(memory.clockJump(at: now))
         }
         #expect(steps == [nil, nil, .seconds(3600), nil, .seconds(-3600)])
     }
@@ -286,17 +284,17 @@ import Testing
 
     /// Looks at the schedule, pass after pass.
     private final class Watch {
-        private var memory = ClusterMemory()
+        private var memory = ClusterHistory(clocks: .machine)
 
         func due(_ seen: Observation) -> Set<String> {
             var seen = seen
-            memory.take(seen, Sample.record(phase: .bootstrapped))
-            memory.tell(&seen)
+            memory.update(seen, Sample.record(phase: .bootstrapped))
+            memory.fill(&seen)
             return seen.defragmentDue
         }
 
         func defragment(_ names: String...) {
-            for name in names { memory.note(.defragmented(name), at: .seconds(10)) }
+            for name in names { memory.record(.defragmented(name), at: .seconds(10)) }
         }
     }
 
@@ -337,25 +335,25 @@ import Testing
     }
 
     @Test func `the last two comparisons are kept until a new member votes`() {
-        var memory = ClusterMemory()
+        var memory = ClusterHistory(clocks: .machine)
         let seen = cluster(at: 10)
-        memory.take(seen, record)
+        memory.update(seen, record)
         #expect(told(memory, seen).comparedAt == .seconds(10))
         let all = (1...3).map { HashComparison(at: .seconds(20), revision: $0, answers: [:]) }
-        for comparison in all { memory.note(.compared(comparison), at: .seconds(20)) }
+        for comparison in all { memory.record(.compared(comparison), at: .seconds(20)) }
         #expect(told(memory, seen).comparisons == [all[1], all[2]])
         #expect(told(memory, seen).comparedAt == .seconds(20))
-        memory.note(.admitted, at: .seconds(30))
+        memory.record(.admitted, at: .seconds(30))
         #expect(told(memory, seen).comparisons.isEmpty)
         #expect(told(memory, seen).comparedAt < .zero)
     }
 
     @Test func `rule 19: an alarm that stands again after it was taken back is a new one`() {
-        var memory = ClusterMemory()
+        var memory = ClusterHistory(clocks: .machine)
         func look(at second: Int) -> Duration {
             var seen = cluster(at: second)
             seen.alarms = [Alarm(.corrupt, memberID: "0")]
-            memory.take(seen, record)
+            memory.update(seen, record)
             return told(memory, seen).alarmedAt
         }
         #expect(look(at: 10) == .seconds(10))
@@ -365,23 +363,23 @@ import Testing
     }
 
     @Test func `what was done about space is forgotten with the alarm, not with the answers`() {
-        var memory = ClusterMemory()
+        var memory = ClusterHistory(clocks: .machine)
         var seen = cluster(at: 10)
         seen.alarms = [Alarm(.noSpace, memberID: "1")]
-        memory.take(seen, record)
-        memory.note(.compacted, at: .seconds(11))
-        memory.note(.defragmented("orders-1"), at: .seconds(12))
+        memory.update(seen, record)
+        memory.record(.compacted, at: .seconds(11))
+        memory.record(.defragmented("orders-1"), at: .seconds(12))
         var silent = seen
         silent.alarms = []
         for index in 0..<3 { silent.members[index].probe = Probe(.unreachable) }
-        memory.take(silent, record)
+        memory.update(silent, record)
         #expect(told(memory, seen).spaceWork.compaction?.at == .seconds(11))
         #expect(told(memory, seen).spaceWork.defragmented == ["orders-1"])
         seen.alarms = []
-        memory.take(seen, record)
+        memory.update(seen, record)
         #expect(told(memory, seen).spaceWork == SpaceWork())
-        memory.note(.compacted, at: .seconds(13))
-        memory.note(.disarmed, at: .seconds(14))
+        memory.record(.compacted, at: .seconds(13))
+        memory.record(.disarmed, at: .seconds(14))
         #expect(told(memory, seen).spaceWork == SpaceWork())
     }
 }

@@ -1,5 +1,6 @@
+import BackupJobs
 import ClusterAPI
-import Operator
+import Controller
 import Testing
 
 /// How people name a moment of a cluster's.

@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 import Storage
@@ -42,20 +44,15 @@ import Testing
     func `a look that does not come back is told of while it lasts, and afterwards`() async throws {
         let stage = try WorkerStage()
         try await stage.bringUp()
-        let usual = stage.members.look
         let during = Mutex<[ClusterStatus?]>([])
-        stage.members.change { state in
-            state.look = { [unowned stage] url, list in
-                stage.worker.tellIfStuck()
-                let before = try? stage.cluster.status()
-                stage.wait(61)
-                stage.worker.tellIfStuck()
-                let after = try? stage.cluster.status()
-                during.withLock { $0 = $0.isEmpty ? [before, after] : $0 }
-                return usual(url, list)
-            }
-        }
-        await stage.pass()
+        await stage.pass(interruptedBy: {
+            await stage.worker.reportIfStuck()
+            let before = try? stage.cluster.status()
+            stage.wait(61)
+            await stage.worker.reportIfStuck()
+            let after = try? stage.cluster.status()
+            during.withLock { $0 = [before, after] }
+        })
         let told = during.withLock { $0 }
         #expect(told.first??.phase == "Running")
         let stuck = try #require(told.last ?? nil)
@@ -73,19 +70,14 @@ import Testing
     func `rule 11: of a cluster that was discarded meanwhile nothing is told`() async throws {
         let stage = try WorkerStage()
         try await stage.bringUp()
-        let usual = stage.members.look
-        stage.members.change { state in
-            state.look = { [unowned stage] url, list in
-                stage.wait(61)
-                let folder = stage.cluster.path
-                try? stage.disk.rename(folder, to: "/elsewhere")
-                stage.worker.tellIfStuck()
-                #expect((try? stage.disk.status(folder)) == nil)
-                try? stage.disk.rename("/elsewhere", to: folder)
-                return usual(url, list)
-            }
-        }
-        await stage.pass()
+        await stage.pass(interruptedBy: {
+            stage.wait(61)
+            let folder = stage.cluster.path
+            try? stage.disk.rename(folder, to: "/elsewhere")
+            await stage.worker.reportIfStuck()
+            #expect((try? stage.disk.status(folder)) == nil)
+            try? stage.disk.rename("/elsewhere", to: folder)
+        })
         #expect(try stage.cluster.status()?.phase == "Running")
     }
 
@@ -420,7 +412,7 @@ import Testing
 
         let worker = stage.worker
         async let down: Void = worker.perform(.down)
-        while await worker.waiting == 0 { await Task.yield() }
+        while await worker.pendingCommands == 0 { await Task.yield() }
         await stage.pass(3, finishing: false)
         try await down
         #expect(stage.processes.running.isEmpty)

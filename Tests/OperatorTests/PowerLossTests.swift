@@ -1,5 +1,6 @@
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 import Planning
 import Storage
 import StorageDoubles

@@ -1,7 +1,8 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
-import Raft
 import Storage
 import StorageDoubles
 import Synchronization
@@ -33,7 +34,7 @@ import Testing
         let directory: ClusterDirectory
         var record: ClusterRecord?
 
-        /// - Parameter survivors: How many members still have a WAL. The last has the longest.
+        /// - Parameter survivors: How many members still have a WAL.
         init(survivors: Int) throws {
             directory = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
             var record = Sample.record(phase: .bootstrapped)
@@ -53,26 +54,8 @@ import Testing
             for index in 0..<survivors {
                 let member = directory.member("orders-\(index)")
                 try member.stamp(record)
-                try writeWAL(upTo: UInt64(index + 1), in: member)
+                try Sample.beginLog(of: index, record, in: member, on: disk)
             }
-        }
-
-        private func writeWAL(upTo last: UInt64, in member: MemberDirectory) throws {
-            let wal = try WAL.create(
-                on: disk,
-                directory: member.data + "/member/wal",
-                // Member 0xA1 of cluster 0xC1.
-                metadata: [0x08, 0xA1, 0x01, 0x10, 0xC1, 0x01],
-                segmentSize: 4096
-            )
-            let term = Term(rawValue: 2)
-            let entries = (1...last).map { index in
-                Entry(term: term, index: LogIndex(rawValue: index), data: [7])
-            }
-            let state = HardState(term: term, commit: LogIndex(rawValue: last))
-            try wal.append(entries, hardState: state)
-            try wal.sync()
-            wal.close()
         }
 
         func run(_ step: Step) async throws {
@@ -82,7 +65,9 @@ import Testing
             seen.record = .read(known)
             seen.members = known.members.map { member in
                 let state = directory.member(member.name).state(in: known)
-                return MemberObservation(name: member.name, directory: state)
+                var observed = MemberObservation(name: member.name, directory: state)
+                if state == .intact { observed.walEnd = WALEnd(term: 3, index: 4, commit: 4) }
+                return observed
             }
             let executor = Executor(
                 on: directory,
@@ -104,7 +89,7 @@ import Testing
         async throws
     {
         let fixture = try Fixture(survivors: 1)
-        try await fixture.run(.chooseSurvivor)
+        try await fixture.run(.chooseSurvivor(member: "orders-0"))
         try await fixture.run(.salvage)
         fixture.tools.failure.withLock { $0 = OperatorError(.process, "killed") }
         await #expect(throws: OperatorError.self) { try await fixture.run(.buildSeed) }
@@ -114,20 +99,27 @@ import Testing
         #expect(try fixture.recordCopy(of: "orders-3")?.incarnation == 2)
     }
 
-    @Test func `a recovery tries another surviving member when one cannot be snapshotted`()
-        async throws
+    @Test func `a survivor that is abandoned after failed salvages is marked damaged`() async throws
     {
         let fixture = try Fixture(survivors: 2)
-        try await fixture.run(.chooseSurvivor)
+        try await fixture.run(.chooseSurvivor(member: "orders-1"))
         fixture.tools.failure.withLock { $0 = OperatorError(.process, "killed") }
-        for _ in 0..<59 {
+        for _ in 0..<2 {
             await #expect(throws: OperatorError.self) { try await fixture.run(.salvage) }
         }
-        // The other member has fewer entries, so it is the last resort.
-        #expect(fixture.record?.recovery?.source?.survivor == "orders-1")
-        try await fixture.run(.salvage)
-        try await fixture.run(.chooseSurvivor)
-        #expect(fixture.record?.recovery?.source?.survivor == "orders-0")
+        let failed = try #require(try fixture.directory.record()?.recovery)
+        #expect(failed.source?.survivor == "orders-1" && failed.failedSalvages == 2)
+        #expect(failed.lastFailure?.message == "killed")
+        try await fixture.run(.abandonSurvivor(damage: "cannot snapshot its data: killed"))
+        let record = try #require(fixture.record)
+        let recovery = try #require(record.recovery)
+        #expect(recovery.phase == .stopping && recovery.source == nil)
+        #expect(recovery.failedSalvages == nil && recovery.lastFailure == nil)
+        let state = fixture.directory.member("orders-1").state(in: record)
+        guard case .damaged = state else {
+            Issue.record("\(state)")
+            return
+        }
     }
 
     @Test func `a restore after total data loss starts above every revision a member reported`()
@@ -151,7 +143,7 @@ import Testing
         var prepared = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
         prepared.revision = 7
         fixture.record?.recovery?.restore = prepared
-        try await fixture.run(.chooseSurvivor)
+        try await fixture.run(.chooseSurvivor(member: nil))
         try await fixture.run(.buildSeed)
         let first = fixture.tools.firstRevision.withLock { $0 }
         #expect(first > reported)

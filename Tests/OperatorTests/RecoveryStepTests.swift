@@ -1,4 +1,7 @@
+import BackupJobs
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 import Raft
@@ -9,6 +12,9 @@ import Testing
 
 /// The steps of a recovery, with what can go wrong in them (safety rules 3 to 5, 9, 12 and 19).
 @Suite struct RecoveryStepTests {
+    /// The member with the newest WAL in a default `Desk`.
+    private let chooseNewest = Step.chooseSurvivor(member: "orders-1")
+
     /// Tools that say what the test wants, and remember what they were given.
     private final class ScriptedTools: RecoveryTools {
         let failure = Mutex<OperatorError?>(nil)
@@ -108,13 +114,15 @@ import Testing
         var recovery: Recovery? { record?.recovery }
 
         @discardableResult
-        func run(_ step: Step, spec: ClusterSpec = ClusterSpec()) async throws -> Executor.Outcome {
+        func run(_ step: Step) async throws -> Executor.Outcome {
             let now = Instant(monotonic: .seconds(100), wall: Timestamp(seconds: 0))
-            var seen = Observation(name: Sample.name, spec: spec, now: now)
+            var seen = Observation(name: Sample.name, spec: ClusterSpec(), now: now)
             seen.record = .read(known)
             seen.members = known.members.map { member in
                 let state = directory.member(member.name).state(in: known)
-                return MemberObservation(name: member.name, directory: state)
+                var observed = MemberObservation(name: member.name, directory: state)
+                if state == .intact { observed.walEnd = WALEnd(term: 3, index: 4, commit: 4) }
+                return observed
             }
             let cluster = EtcdCluster(metadata: Metadata(name: "orders"))
             return try await executor.run(step, &record, cluster, source: "a.yaml", seen)
@@ -134,11 +142,11 @@ import Testing
         }
     }
 
-    @Test func `rule 3: the newest log is the source, and everything follows from it`() async throws
-    {
+    @Test func `a recovery builds a new cluster from the chosen survivor`() async throws {
         let desk = try Desk()
-        try await desk.run(.chooseSurvivor)
+        try await desk.run(chooseNewest)
         #expect(desk.recovery?.source?.survivor == "orders-1")
+        #expect(desk.recovery?.source?.lastTerm == 3 && desk.recovery?.source?.lastIndex == 4)
         try await desk.run(.salvage)
         try await desk.run(.buildSeed)
         #expect(desk.known.members.map(\.name) == ["orders-3"])
@@ -166,31 +174,18 @@ import Testing
             peerURL: ""
         )
         try desk.directory.save(ClusterStatus(members: [lost]))
-        for step in [Step.chooseSurvivor, .salvage, .buildSeed] { try await desk.run(step) }
+        for step in [chooseNewest, .salvage, .buildSeed] { try await desk.run(step) }
         let loss = try #require(try desk.directory.record()?.lastDataLoss)
         #expect(loss.incarnation == 2 && loss.source == "member orders-1")
         #expect(loss.highestRevision == 90 && loss.recoveredRevision == 5)
     }
 
-    @Test func `rule 19: whose data was found wrong is the source only if nobody else is left`()
-        async throws
-    {
-        let desk = try Desk()
+    @Test func `the journal says when the survivor's data is suspect`() async throws {
         let departure = Departure(.dataDiffers, "", at: Timestamp(seconds: 0))
-        desk.record?.update("orders-1") { $0.departure = departure }
-        try await desk.run(.chooseSurvivor)
-        #expect(desk.recovery?.source?.survivor == "orders-0")
-        // Who left for want of work may have been the last to know of a write (rule 3).
-        let left = try Desk()
-        left.record?.update("orders-1") { member in
-            let now = Timestamp(seconds: 0)
-            member.departure = Departure(.scaledDown, "", at: now, unlistedAt: now)
-        }
-        try await left.run(.chooseSurvivor)
-        #expect(left.recovery?.source?.survivor == "orders-1")
         let alone = try Desk(logs: [(2, 9)])
         alone.record?.update("orders-0") { $0.departure = departure }
-        guard case .changed(_, let to) = try await alone.run(.chooseSurvivor) else {
+        let outcome = try await alone.run(.chooseSurvivor(member: "orders-0"))
+        guard case .changed(_, let to) = outcome else {
             Issue.record("nobody was chosen")
             return
         }
@@ -201,7 +196,7 @@ import Testing
         async throws
     {
         let desk = try Desk()
-        try await desk.run(.chooseSurvivor)
+        try await desk.run(chooseNewest)
         desk.disk.setCapacity(256 << 20)
         let error = await desk.fails(.salvage)
         #expect(error.contains("not enough free space") && error.contains(", need "), "\(error)")
@@ -215,14 +210,15 @@ import Testing
         async throws
     {
         let desk = try Desk()
-        try await desk.run(.chooseSurvivor)
+        try await desk.run(chooseNewest)
         var wanted = ClusterSpec.Restore()
         wanted.id = "a"
         desk.record?.recovery?.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
-        for _ in 0..<4 { _ = await desk.fails(.salvage) }
+        _ = await desk.fails(.salvage)
         #expect(desk.recovery?.phase == .salvaging)
-        try await desk.run(.salvage)
+        try await desk.run(.skipSalvage)
+        #expect(desk.recovery?.lastFailure == nil)
         #expect(desk.recovery?.phase == .building && desk.recovery?.salvaged == nil)
         // Rule 8: it can be undone all the same, with the newest log of those that were not tried.
         desk.tools.failure.withLock { $0 = nil }
@@ -236,26 +232,6 @@ import Testing
         #expect(saved?.file?.hasSuffix("-orders-0") == true)
     }
 
-    @Test func `a survivor that crashes everybody makes way for the restore that is asked for`()
-        async throws
-    {
-        let desk = try Desk(logs: [(2, 9)])
-        try await desk.run(.chooseSurvivor)
-        desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
-        for _ in 0..<60 { _ = await desk.fails(.salvage) }
-        #expect(desk.recovery?.phase == .salvaging, "there is nothing else to go on from")
-        var spec = ClusterSpec()
-        spec.restore = ClusterSpec.Restore()
-        spec.restore?.id = "a"
-        try await desk.run(.salvage, spec: spec)
-        #expect(desk.recovery?.phase == .stopping)
-        // Now all data counts as lost, which ends the recovery.
-        guard case .damaged = desk.directory.member("orders-0").state(in: desk.known) else {
-            Issue.record("it is tried for ever")
-            return
-        }
-    }
-
     @Test func `an old member on a disk that takes nothing does not keep the new cluster down`()
         async throws
     {
@@ -264,7 +240,7 @@ import Testing
         try desk.disk.createDirectory("/ssd")
         try desk.disk.rename(path, to: disk)
         try desk.disk.link(path, to: disk)
-        for step in [Step.chooseSurvivor, .salvage, .buildSeed] { try await desk.run(step) }
+        for step in [chooseNewest, .salvage, .buildSeed] { try await desk.run(step) }
         try desk.disk.createDirectory(disk + "/data/retired")
         try await desk.run(.retireOld)
         #expect(desk.recovery == nil)
@@ -276,17 +252,20 @@ import Testing
         async throws
     {
         let desk = try Desk()
-        try await desk.run(.chooseSurvivor)
+        try await desk.run(chooseNewest)
         try await desk.run(.salvage)
         var wanted = ClusterSpec.Restore()
         wanted.id = "data-loss-1"
         try await desk.run(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1))))
         // A tool may fail for want of memory, and have it again a moment later.
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
-        for _ in 0..<9 { _ = await desk.fails(.buildSeed) }
-        #expect(desk.recovery?.restore != nil)
+        _ = await desk.fails(.buildSeed)
+        #expect(desk.recovery?.lastFailure?.isDamage == false)
         desk.tools.failure.withLock { $0 = OperatorError(.damaged, "page 7 is torn") }
-        try await desk.run(.buildSeed)
+        _ = await desk.fails(.buildSeed)
+        #expect(desk.recovery?.lastFailure?.isDamage == true)
+        #expect(desk.recovery?.restore != nil && desk.recovery?.failedBuilds == 2)
+        try await desk.run(.dropRestore)
         #expect(desk.recovery?.restore == nil && desk.known.restores == [])
         desk.tools.failure.withLock { $0 = nil }
         try await desk.run(.buildSeed)
@@ -300,7 +279,7 @@ import Testing
             wanted.id = "data-loss-1"
             desk.record?.recovery?.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
             desk.record?.recovery?.restore?.revision = revision
-            try await desk.run(.chooseSurvivor)
+            try await desk.run(chooseNewest)
             try await desk.run(.salvage)
             // That is at revision 5.
             #expect((desk.recovery?.restore != nil) == isKept)
@@ -319,7 +298,7 @@ import Testing
 
     @Test func `attempts that fail leave no copies behind`() async throws {
         let desk = try Desk()
-        try await desk.run(.chooseSurvivor)
+        try await desk.run(chooseNewest)
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
         _ = await desk.fails(.salvage)
         #expect(desk.names("recovery") == nil)
@@ -338,9 +317,10 @@ import Testing
 
     @Test func `a survivor whose store is damaged makes way for the next`() async throws {
         let desk = try Desk()
-        try await desk.run(.chooseSurvivor)
+        try await desk.run(chooseNewest)
         desk.tools.failure.withLock { $0 = OperatorError(.damaged, "page 7 is torn") }
         try await desk.run(.salvage)
+        try await desk.run(.abandonSurvivor(damage: nil))
         #expect(desk.recovery?.phase == .stopping && desk.recovery?.source == nil)
         guard case .damaged(let why) = desk.directory.member("orders-1").state(in: desk.known)
         else {
@@ -349,7 +329,7 @@ import Testing
         }
         #expect(why.contains("page 7 is torn"))
         desk.tools.failure.withLock { $0 = nil }
-        try await desk.run(.chooseSurvivor)
+        try await desk.run(.chooseSurvivor(member: "orders-0"))
         #expect(desk.recovery?.source?.survivor == "orders-0")
     }
 }

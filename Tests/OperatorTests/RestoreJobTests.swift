@@ -1,6 +1,9 @@
 import Backup
+import BackupJobs
 import ClusterAPI
+import Controller
 import EtcdProto
+import Machine
 import Operator
 import Planning
 import Storage
@@ -151,7 +154,7 @@ import Testing
         func fetch(_ change: (inout ClusterSpec.Restore) -> Void = { _ in }) async throws -> String
         {
             var wanted = ClusterSpec.Restore()
-            wanted.id = formerLife
+            wanted.id = RestoreOrigin.earlierClusterID
             wanted.backup = "latest"
             change(&wanted)
             let job = RestoreJob(
@@ -310,7 +313,7 @@ import Testing
     ) async throws -> String {
         let desk = try Desk { record in
             record.uid = "u0"
-            record.phase = id == formerLife ? .planned : .bootstrapped
+            record.phase = id == RestoreOrigin.earlierClusterID ? .planned : .bootstrapped
             change(&record)
         }
         desk.traits = traits
@@ -318,7 +321,7 @@ import Testing
         return try await desk.fetch { $0.id = id }
     }
 
-    @Test(arguments: ["back", "data-loss-1", formerLife])
+    @Test(arguments: ["back", "data-loss-1", RestoreOrigin.earlierClusterID])
     func `embedded members get data with authentication only with consent`(id: String) async throws
     {
         let secured = DatabaseTraits(isAuthEnabled: true)

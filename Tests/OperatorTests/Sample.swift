@@ -1,5 +1,5 @@
 import ClusterAPI
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles

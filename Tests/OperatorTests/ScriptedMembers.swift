@@ -1,4 +1,4 @@
-import Operator
+import Controller
 import Planning
 import Synchronization
 

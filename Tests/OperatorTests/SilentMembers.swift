@@ -1,5 +1,6 @@
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 import Planning
 
 /// Members that nobody can reach.
@@ -66,47 +67,5 @@ struct NoTools: RecoveryTools {
 
     func restore(_ member: FirstMember) async throws(OperatorError) {
         throw OperatorError(.process, "there are no tools")
-    }
-}
-
-extension Executor {
-    /// Of a machine in memory, with programs that need not exist.
-    ///
-    /// - Parameter root: The state directory.
-    init(
-        on directory: ClusterDirectory,
-        root: String = "/state",
-        runtime: any Runtime,
-        members: any Members = SilentMembers(),
-        tools: any RecoveryTools = NoTools(),
-        ports: Ports = Ports(records: []) { _, _ in .free },
-        objection: @escaping @Sendable (String) -> String? = { _ in nil },
-        clocks: Clocks = .machine
-    ) {
-        self.init(
-            directory: directory,
-            trash: root + "/trash",
-            runtime: runtime,
-            members: members,
-            programs: FakePrograms(),
-            tools: tools,
-            ports: ports,
-            objection: objection,
-            clocks: clocks,
-            logger: Fleet.logger
-        )
-    }
-
-    /// One step of a cluster of which nothing is seen.
-    @discardableResult
-    func run(
-        _ step: Step,
-        _ record: inout ClusterRecord?,
-        _ cluster: EtcdCluster,
-        source: String
-    ) async throws(OperatorError) -> Outcome {
-        let now = Instant(monotonic: .seconds(100), wall: Timestamp(seconds: 0))
-        let seen = Observation(name: cluster.name, spec: cluster.spec, now: now)
-        return try await run(step, &record, cluster, source: source, seen)
     }
 }

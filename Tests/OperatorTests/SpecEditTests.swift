@@ -1,4 +1,5 @@
 import ClusterAPI
+import Controller
 import Glibc
 import Operator
 import Storage

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Machine
 import Operator
 import Planning
 import Storage

@@ -1,6 +1,8 @@
+import BackupJobs
 import ClusterAPI
+import Controller
 import Glibc
-import Operator
+import Machine
 import Planning
 import Storage
 import StorageDoubles

@@ -1,6 +1,7 @@
 import Checksum
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 import Planning
 import Storage
 import StorageDoubles

@@ -1,4 +1,7 @@
+import BackupJobs
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 import Storage

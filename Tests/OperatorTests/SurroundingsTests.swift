@@ -1,5 +1,5 @@
 import Foundation
-import Operator
+import Machine
 import TestKit
 import Testing
 

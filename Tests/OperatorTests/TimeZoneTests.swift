@@ -1,5 +1,6 @@
+import BackupJobs
 import ClusterAPI
-import Operator
+import Machine
 import Storage
 import StorageDoubles
 import TestKit

@@ -1,6 +1,9 @@
 import Backup
+import BackupJobs
 import ClusterAPI
+import Controller
 import Logging
+import Machine
 import Operator
 import Planning
 import Storage
@@ -33,28 +36,27 @@ final class WorkerStage: Sendable {
             }
         )
         self.shared = shared
-        worker = ClusterWorker(
-            directory: directory,
-            observer: ClusterObserver(
-                directory: directory,
-                runtime: processes,
+        worker =
+            LocalWorker(
+                directory,
+                trash: "/state/trash",
+                catalog: {
+                    let interruption = shared.interruption.withLock { $0 }
+                    await interruption?()
+                    return shared.catalog.withLock { $0 }
+                },
+                processes: processes,
                 members: members,
-                fleet: Operator.Fleet(),
+                programs: FakePrograms(),
+                tools: NoTools(),
+                ports: Ports(records: []) { _, _ in .free },
+                adoptionBlocker: { _ in nil },
                 ballast: Ballast(path: "/state/ballast", on: disk),
-                clocks: clocks
-            ),
-            executor: Executor(
-                on: directory,
-                runtime: processes,
-                members: members,
-                clocks: clocks
-            ),
-            catalog: { shared.catalog.withLock { $0 } },
-            progress: progress,
-            clocks: clocks,
-            aside: { body in shared.aside.withLock { $0.append(body) } },
-            logger: Fleet.logger
-        )
+                clocks: clocks,
+                background: { body in shared.aside.withLock { $0.append(body) } },
+                progress: progress,
+                logger: Fleet.logger
+            ).worker
         members.change { state in
             state.look = { url, list in WorkerStage.look(at: url, list, try? directory.record()) }
         }
@@ -67,6 +69,7 @@ final class WorkerStage: Sendable {
         let offset = Mutex<Int64>(0)
         /// What the worker has done beside its passes.
         let aside = Mutex<[@Sendable () async -> Void]>([])
+        let interruption = Mutex<(@Sendable () async -> Void)?>(nil)
     }
 
     private let shared: Shared
@@ -131,9 +134,16 @@ final class WorkerStage: Sendable {
     func pass(_ count: Int = 1, finishing: Bool = true) async {
         for _ in 0..<count {
             shared.seconds.withLock { $0 += 1 }
-            _ = await worker.pass()
+            _ = await worker.reconcile()
             if finishing { await finish() }
         }
+    }
+
+    /// Reconciles once, and runs `body` while that reconcile is in progress.
+    func pass(interruptedBy body: @escaping @Sendable () async -> Void) async {
+        shared.interruption.withLock { $0 = body }
+        await pass()
+        shared.interruption.withLock { $0 = nil }
     }
 
     func finish() async {

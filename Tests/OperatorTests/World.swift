@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 import Storage
@@ -97,7 +99,7 @@ final class World {
 }
 
 /// Members that do one thing: they write a log when they start as new, and need one when not.
-final class FakeMembers: Runtime {
+final class FakeMembers: ProcessHost {
     private struct State {
         var running: Set<String> = []
         var foreign: Set<String> = []
@@ -203,12 +205,11 @@ struct FakePrograms: ProgramStore {
         EtcdVersion(3, 5, 1)
     }
 
-    func pin(_ source: String) throws(OperatorError) -> MemberProgram.Pinned {
-        MemberProgram.Pinned(program: "member-00/member", sha256: "00")
+    func pin(_ source: String) throws(OperatorError) -> PinnedBinary {
+        PinnedBinary(program: "member-00/member", sha256: "00")
     }
 
-    func path(of pinned: MemberProgram.Pinned, from source: String) throws(OperatorError) -> String
-    {
+    func path(of pinned: PinnedBinary, from source: String) throws(OperatorError) -> String {
         "/bin/\(pinned.program)"
     }
 }

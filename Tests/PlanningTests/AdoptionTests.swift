@@ -66,7 +66,7 @@ import Testing
             cluster.turn()
         }
         #expect(cluster.record.isAdopting)
-        #expect(plan(cluster.seen).notes.contains { $0.reason == "Adopting" })
+        #expect(plan(cluster.seen).notes.contains { $0.reason == .adopting })
         cluster.edit { $0.replicas = 0 }
         // Who joins may be brought to its end.
         let done = cluster.settle()
@@ -82,7 +82,7 @@ import Testing
             sourceReadable: true,
             vanishedTogether: 1
         )
-        #expect(plan(cluster.seen).notes.contains { $0.reason == "DeletionHeld" })
+        #expect(plan(cluster.seen).notes.contains { $0.reason == .deletionHeld })
         #expect(!plan(cluster.seen).steps.contains(.latch(.deleted)))
     }
 
@@ -96,7 +96,7 @@ import Testing
         cluster.seen.members[1].failures = 99
         let plan = plan(cluster.seen)
         #expect(plan.steps.isEmpty, "\(plan.steps)")
-        #expect(plan.notes.contains { $0.reason == "RolloutHeld" })
+        #expect(plan.notes.contains { $0.reason == .rolloutHeld })
     }
 
     @Test func `where theirs would be needed for a quorum their owner is told`() throws {
@@ -114,7 +114,7 @@ import Testing
         cluster.seen.members[last].directory = .damaged("a bit has turned")
         let plan = plan(cluster.seen)
         #expect(
-            plan.blockedBy == "QuorumLost" && plan.reason.contains("adopted cluster"),
+            plan.blockedBy == .quorumLost && plan.reason.contains("adopted cluster"),
             "\(plan)"
         )
     }
@@ -127,7 +127,7 @@ import Testing
         seen = seen.hanging(1, for: .seconds(400)).with(1) { $0.probe = Probe(.noLeader) }
         #expect(plan(seen.hanging(0, for: .seconds(100))).blockedBy == nil)
         let found = plan(seen.hanging(0, for: .seconds(400)))
-        #expect(found.blockedBy == "QuorumLost" && found.reason.contains("needs the vote"))
+        #expect(found.blockedBy == .quorumLost && found.reason.contains("needs the vote"))
     }
 
     @Test func `a cluster is taken over only where there is none yet`() {
@@ -135,7 +135,7 @@ import Testing
         fresh.spec.adopt = "http://127.0.0.1:2379"
         #expect(plan(fresh).steps == [.adopt(from: "http://127.0.0.1:2379")])
         fresh.leftovers = ["members/orders-0"]
-        #expect(plan(fresh).blockedBy == "BootstrapRefused")
+        #expect(plan(fresh).blockedBy == .bootstrapRefused)
         var known = Orders.healthy()
         known.spec.adopt = "http://127.0.0.1:2379"
         #expect(plan(known).steps.isEmpty)

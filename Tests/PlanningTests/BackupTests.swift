@@ -33,13 +33,13 @@ import Testing
     }
 
     @Test func `a backup is due when the schedule says so, and when there is none of this life`() {
-        #expect(backupDue(Self.cluster()) == nil)
-        #expect(backupDue(Self.cluster(dueIn: 0))?.reason.hasPrefix("scheduled for") == true)
+        #expect(Self.cluster().view.dueBackup == nil)
+        #expect(Self.cluster(dueIn: 0).view.dueBackup?.reason.hasPrefix("scheduled for") == true)
         var none = Self.cluster()
         none.backups?.last = nil
-        #expect(backupDue(none)?.reason == "the cluster has no backup yet")
+        #expect(none.view.dueBackup?.reason == "the cluster has no backup yet")
         #expect(
-            backupDue(Self.cluster().with { $0.incarnation = 2 })?.reason
+            Self.cluster().with { $0.incarnation = 2 }.view.dueBackup?.reason
                 == "the cluster has no backup yet"
         )
     }
@@ -49,11 +49,11 @@ import Testing
         seen.spec.backup.schedule = nil
         seen.backups?.last = nil
         seen.backups?.next = nil
-        #expect(backupDue(seen) == nil)
+        #expect(seen.view.dueBackup == nil)
         seen.backups?.hasUnsaved = true
-        #expect(backupDue(seen)?.reason == "the cluster has no backup yet")
+        #expect(seen.view.dueBackup?.reason == "the cluster has no backup yet")
         seen.backups?.last = Self.last(ago: 0)
-        #expect(backupDue(seen) == nil)
+        #expect(seen.view.dueBackup == nil)
     }
 
     @Test func `a store that no schedule looks at is looked at once a day`() {
@@ -61,26 +61,26 @@ import Testing
         seen.spec.backup.schedule = nil
         seen.backups?.count = 1
         seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 86_400)
-        #expect(storeIsToBeLookedAt(seen))
+        #expect(seen.view.isStoreCheckDue)
         seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 7200)
-        #expect(!storeIsToBeLookedAt(seen))
+        #expect(!seen.view.isStoreCheckDue)
         // It may be back.
         seen.backups?.failure = "the store is away"
-        #expect(storeIsToBeLookedAt(seen))
+        #expect(seen.view.isStoreCheckDue)
     }
 
     @Test func `with a delta log the store is checked every 15 minutes`() {
         var seen = Self.cluster()
         seen.spec.backup.continuous.isEnabled = true
         seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 899)
-        #expect(!storeIsToBeLookedAt(seen))
+        #expect(!seen.view.isStoreCheckDue)
         seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 900)
-        #expect(storeIsToBeLookedAt(seen))
+        #expect(seen.view.isStoreCheckDue)
     }
 
     @Test func `the backup after a restore does not count as scheduled`() {
-        #expect(backupDue(Self.cluster(dueIn: 0))?.isScheduled == true)
-        #expect(backupDue(Self.cluster().with { $0.incarnation = 2 })?.isScheduled == false)
+        #expect(Self.cluster(dueIn: 0).view.dueBackup?.isScheduled == true)
+        #expect(Self.cluster().with { $0.incarnation = 2 }.view.dueBackup?.isScheduled == false)
     }
 
     @Test func `an open gap triggers a full backup, and a closed one is only reported`() {
@@ -89,12 +89,12 @@ import Testing
         seen.backups?.log = LogObservation(incarnation: 1, first: 7, revision: 9)
         seen.backups?.log?.time = Orders.now.wall
         seen.backups?.logLoss = "a gap at revision 8"
-        #expect(backupDue(seen)?.reason.contains("a gap at revision 8") == true)
+        #expect(seen.view.dueBackup?.reason.contains("a gap at revision 8") == true)
 
         seen.backups?.logLoss = nil
         seen.backups?.closedGap = "a gap at revision 5"
         let closed = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
-        #expect(backupDue(seen) == nil)
+        #expect(seen.view.dueBackup == nil)
         #expect(closed.backup?.log?.message == "a gap at revision 5")
         #expect(closed.condition(.backupHealthy)?.reason == "BackupTaken")
     }
@@ -103,41 +103,42 @@ import Testing
         var seen = Self.cluster()
         seen.spec.backup.schedule = nil
         seen.backups?.next = nil
-        #expect(!logIsToBeWritten(seen))
+        #expect(!seen.view.isDeltaLogDue)
         seen.spec.backup.continuous.isEnabled = true
-        #expect(logIsToBeWritten(seen) && backupDue(seen) == nil)
+        #expect(seen.view.isDeltaLogDue && seen.view.dueBackup == nil)
         seen.backups?.isFollowed = true
-        #expect(!logIsToBeWritten(seen))
+        #expect(!seen.view.isDeltaLogDue)
 
         var log = LogObservation(incarnation: 1, first: 7, revision: 9)
         (log.needsFull, log.need) = ("revision 10 is compacted", 77)
         seen.backups?.log = log
         seen.backups?.isFollowed = false
-        #expect(!logIsToBeWritten(seen))
-        #expect(backupDue(seen)?.reason.contains("revision 10 is compacted") == true)
+        #expect(!seen.view.isDeltaLogDue)
+        #expect(seen.view.dueBackup?.reason.contains("revision 10 is compacted") == true)
         seen.backups?.answered = 77
-        #expect(logIsToBeWritten(seen) && backupDue(seen) == nil)
+        #expect(seen.view.isDeltaLogDue && seen.view.dueBackup == nil)
 
         seen.backups?.last = Self.last(ago: 86_400)
         #expect(
-            backupDue(seen)?.reason == "the delta log spans 24 hours since the last full backup"
+            seen.view.dueBackup?.reason == "the delta log spans 24 hours since the last full backup"
         )
         seen.backups?.last = nil
         #expect(
-            !logIsToBeWritten(seen) && backupDue(seen)?.reason == "the cluster has no backup yet"
+            !seen.view.isDeltaLogDue
+                && seen.view.dueBackup?.reason == "the cluster has no backup yet"
         )
     }
 
     @Test func `each backup that a file asks for is taken once`() {
         var seen = Self.cluster()
         seen.backupRequests = ["first", "second"]
-        #expect(backupDue(seen)?.request == "first")
+        #expect(seen.view.dueBackup?.request == "first")
         seen.backups?.failure = "the store is away"
         #expect(seen.backupRequestStatus("first").message == "the store is away")
         seen.backups?.requested["first"] = Self.last(ago: 0)
-        #expect(backupDue(seen)?.request == "second")
+        #expect(seen.view.dueBackup?.request == "second")
         seen.backups?.requested["second"] = Self.last(ago: 0)
-        #expect(backupDue(seen) == nil)
+        #expect(seen.view.dueBackup == nil)
         #expect(seen.backupRequestStatus("first").phase == .taken)
         #expect(seen.backupRequestStatus("first").backup == "full-1")
         seen.backups = nil
@@ -148,10 +149,10 @@ import Testing
         var seen = Self.cluster().with { $0.accepted.metadata.generation = 2 }
         seen.spec.engine = .embedded(compatibility: "3.6")
         seen = seen.with { $0.accepted.spec = seen.spec }
-        #expect(backupDue(seen)?.reason.hasPrefix("spec.engine.embedded.compatibility") == true)
+        #expect(seen.view.dueBackup?.reason.hasPrefix("spec.engine.embedded.compatibility") == true)
         #expect(plan(seen).steps.isEmpty)
         seen.backups?.failure = "the store is away"
-        let note = plan(seen).notes.first { $0.reason == "RolloutHeld" }
+        let note = plan(seen).notes.first { $0.reason == .rolloutHeld }
         #expect(note?.message.contains("the store is away") == true)
         #expect(note?.message.contains("backupFirst: Never") == true)
 
@@ -173,24 +174,24 @@ import Testing
         var restarted = Self.cluster().with { $0.accepted.metadata.generation = 2 }
         restarted.spec.restartedAt = "now"
         restarted = restarted.with { $0.accepted.spec = restarted.spec }
-        #expect(backupDue(restarted) != nil && plan(restarted).steps.isEmpty)
+        #expect(restarted.view.dueBackup != nil && plan(restarted).steps.isEmpty)
         // Nothing else waits.
         var other = Self.cluster().with { $0.accepted.metadata.generation = 2 }
         other.spec.settings.snapshotCount = 77
-        #expect(plan(other).steps.count == 1 && backupDue(other) == nil)
+        #expect(plan(other).steps.count == 1 && other.view.dueBackup == nil)
     }
 
     @Test func `no backup is taken of what does not serve, is paused, or is backed up already`() {
         let due = Self.cluster(dueIn: 0)
-        #expect(backupDue(due.ended(0).ended(1)) == nil)
-        #expect(backupDue(due.ended(0)) != nil)
-        #expect(backupDue(due.with { $0.want(.down) }) == nil)
+        #expect(due.ended(0).ended(1).view.dueBackup == nil)
+        #expect(due.ended(0).view.dueBackup != nil)
+        #expect(due.with { $0.want(.down) }.view.dueBackup == nil)
         var paused = due
         paused.spec.paused = true
-        #expect(backupDue(paused) == nil)
+        #expect(paused.view.dueBackup == nil)
         var busy = due
         busy.backups?.underWay = "storing"
-        #expect(backupDue(busy) == nil)
+        #expect(busy.view.dueBackup == nil)
     }
 
     @Test func `a backup that fails is tried again, less and less often`() {
@@ -198,18 +199,18 @@ import Testing
         for (failures, pause) in [(1, 60), (2, 120), (9, 1800)] as [(Int, Int64)] {
             seen.backups?.failures = failures
             seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - pause + 1)
-            #expect(backupDue(seen) == nil)
+            #expect(seen.view.dueBackup == nil)
             seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - pause)
-            #expect(backupDue(seen) != nil)
+            #expect(seen.view.dueBackup != nil)
         }
     }
 
     @Test func `a clock that ran ahead does not silence the schedule`() {
         var seen = Self.cluster(dueIn: 30 * 86_400)
         seen.backups?.last = Self.last(ago: -29 * 86_400)
-        #expect(backupDue(seen)?.reason == "the latest backup is dated in the future")
+        #expect(seen.view.dueBackup?.reason == "the latest backup is dated in the future")
         seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 60)
-        #expect(backupDue(seen) == nil)
+        #expect(seen.view.dueBackup == nil)
     }
 
     @Test func `the condition tells the worst that is known of the backups`() {
@@ -348,11 +349,11 @@ import Testing
         var seen = Self.cluster()
         seen.spec.backup.continuous.isEnabled = true
         seen.backups?.log = LogObservation(incarnation: 1, first: 7, revision: 9)
-        #expect(logIsToBeWritten(seen))
+        #expect(seen.view.isDeltaLogDue)
         seen.backups?.log?.isAstray = true
-        #expect(!logIsToBeWritten(seen))
+        #expect(!seen.view.isDeltaLogDue)
         // Which begins another life.
         seen.backups?.last = Self.last(ago: 0, incarnation: 2)
-        #expect(logIsToBeWritten(seen.with { $0.incarnation = 2 }))
+        #expect(seen.with { $0.incarnation = 2 }.view.isDeltaLogDue)
     }
 }

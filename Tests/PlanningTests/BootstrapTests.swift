@@ -36,7 +36,7 @@ import Testing
             var seen = Orders.fresh()
             seen.leftovers = [leftover]
             #expect(plan(seen).steps.isEmpty)
-            #expect(plan(seen).notes.map(\.reason) == ["BootstrapRefused"])
+            #expect(plan(seen).notes.map(\.reason) == [.bootstrapRefused])
         }
     }
 
@@ -71,7 +71,7 @@ import Testing
     @Test func `rule 11: started without a log is refused and not seeded again`() {
         let seen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.allSatisfy { $0.reason == "BootstrapRefused" })
+        #expect(plan(seen).notes.allSatisfy { $0.reason == .bootstrapRefused })
         let gone = Orders.cluster(Orders.record(.started), directory: .gone, running: false)
         #expect(plan(gone.ended(0, .failed(code: 1, lastWords: ""))).steps.isEmpty)
     }
@@ -158,7 +158,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
         var vanished = Orders.fresh()
         vanished.missing = SpecMissing(lasting: .zero, sourceReadable: true, vanishedTogether: 1)
-        #expect(plan(vanished).steps.isEmpty && plan(vanished).blockedBy == "NotDeclared")
+        #expect(plan(vanished).steps.isEmpty && plan(vanished).blockedBy == .notDeclared)
     }
 
     @Test func `ids are known beforehand`() {

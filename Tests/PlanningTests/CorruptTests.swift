@@ -54,7 +54,7 @@ import Testing
             return seen
         }
         let two = plan(seen(short: ["orders-0", "orders-2"]))
-        #expect(two.steps.isEmpty && two.blockedBy == "DataDiverged")
+        #expect(two.steps.isEmpty && two.blockedBy == .dataDiverged)
         #expect(two.reason.contains("missing from orders-0, orders-2"))
         // The next comparison is at a revision that the other two have, and tells.
         #expect(plan(seen(short: ["orders-0"])).blockedBy == nil)
@@ -77,7 +77,7 @@ import Testing
         seen.spec.replicas = 5
         seen.comparisons = [comparison(5, [7, 8, 9]), comparison(1, [7, 8, 9])]
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).blockedBy == "DataDiverged")
+        #expect(plan(seen).blockedBy == .dataDiverged)
     }
 
     @Test func `rule 19: who may decide whose data is right is healed, and nobody copied`() {
@@ -85,7 +85,7 @@ import Testing
         var seen = Orders.healthy()
         seen.spec.replicas = 5
         seen.comparisons = unheard
-        #expect(plan(seen).blockedBy == "DataUncompared")
+        #expect(plan(seen).blockedBy == .dataUncompared)
         seen = Orders.healthy().ended(2)
         seen.comparisons = unheard
         #expect(plan(seen).steps == [.start(member: "orders-2", as: .existing)])
@@ -103,7 +103,7 @@ import Testing
         seen = Orders.healthy().lost(2)
         seen.comparisons = unheard
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).blockedBy == "DataDiverged")
+        #expect(plan(seen).blockedBy == .dataDiverged)
     }
 
     @Test func `rule 19: a voter that cannot be compared does not stop healing`() {
@@ -115,7 +115,7 @@ import Testing
         seen.alarms = [Alarm(.corrupt, memberID: "0")]
         seen.comparisons = [comparison(5, [7, 0, 7]), comparison(1, [7, 0, 7])]
         #expect(plan(seen).steps == [.restart(member: "orders-1")])
-        #expect(plan(seen).notes.map(\.reason).contains("DataUncompared"))
+        #expect(plan(seen).notes.map(\.reason).contains(.dataUncompared))
     }
 
     @Test func `rule 19: hashes after different compactions say nothing`() {

@@ -32,7 +32,7 @@ import Testing
     @Test func `a copy does not break a tie between two voters`() {
         var seen = joined
         seen.comparisons = [comparison(3, [8, 7]), comparison(1, [8, 7])]
-        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == "DataDiverged")
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .dataDiverged)
     }
 
     @Test func `no copy is promoted while a voter with different data awaits replacement`() {
@@ -55,7 +55,7 @@ import Testing
         seen.spec.replicas = 4
         seen.comparisons = [comparison(1, [0, 7, 7])]
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.contains { $0.reason == "DataUncompared" })
+        #expect(plan(seen).notes.contains { $0.reason == .dataUncompared })
         seen.comparisons = [comparison(3, [0, 7, 7])]
         #expect(plan(seen).steps == [.compareHashes])
         seen.spec.maintenance.hashCheck = .zero

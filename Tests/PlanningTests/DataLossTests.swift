@@ -81,7 +81,7 @@ import Testing
         record.lastDataLoss = loss
         record.incarnation += 1
         record.recovery?.phase = .retiring
-        let warning = Note(.degraded, "WritesLost", loss.summary)
+        let warning = Note(.degraded, .writesLost, loss.summary)
         #expect(plan(Orders.cluster(record, running: false)).notes.contains(warning))
         record.recovery = nil
         let seen = Orders.cluster(record)

@@ -32,45 +32,45 @@ import Testing
     }
 
     @Test func `the first drill follows the first backup, and others their schedule`() {
-        #expect(drillIsDue(Self.cluster()))
-        #expect(!drillIsDue(Self.cluster(Self.drill(ago: 3600))))
-        #expect(drillIsDue(Self.cluster(Self.drill(ago: 86_400))))
+        #expect(Self.cluster().view.isDrillDue)
+        #expect(!Self.cluster(Self.drill(ago: 3600)).view.isDrillDue)
+        #expect(Self.cluster(Self.drill(ago: 86_400)).view.isDrillDue)
         // The clock was set back.
-        #expect(drillIsDue(Self.cluster(Self.drill(ago: -3600))))
+        #expect(Self.cluster(Self.drill(ago: -3600)).view.isDrillDue)
 
         var none = Self.cluster()
         none.backups?.last = nil
-        #expect(!drillIsDue(none))
+        #expect(!none.view.isDrillDue)
         var busy = Self.cluster()
         busy.backups?.drilling = "reading"
-        #expect(!drillIsDue(busy))
+        #expect(!busy.view.isDrillDue)
         var unasked = Self.cluster()
         unasked.spec.backup.drillSchedule = nil
-        #expect(!drillIsDue(unasked))
-        #expect(!drillIsDue(Self.cluster().with { $0.want(.down) }))
+        #expect(!unasked.view.isDrillDue)
+        #expect(!Self.cluster().with { $0.want(.down) }.view.isDrillDue)
     }
 
     @Test func `one that has failed is made again, later each time, or with a newer backup`() {
-        #expect(!drillIsDue(Self.cluster(Self.drill(ago: 599, failures: 1))))
-        #expect(drillIsDue(Self.cluster(Self.drill(ago: 600, failures: 1))))
-        #expect(!drillIsDue(Self.cluster(Self.drill(ago: 600, failures: 2))))
-        #expect(drillIsDue(Self.cluster(Self.drill(ago: 1200, failures: 2))))
+        #expect(!Self.cluster(Self.drill(ago: 599, failures: 1)).view.isDrillDue)
+        #expect(Self.cluster(Self.drill(ago: 600, failures: 1)).view.isDrillDue)
+        #expect(!Self.cluster(Self.drill(ago: 600, failures: 2)).view.isDrillDue)
+        #expect(Self.cluster(Self.drill(ago: 1200, failures: 2)).view.isDrillDue)
         var newer = Self.cluster(Self.drill(ago: 600, failures: 9))
-        #expect(!drillIsDue(newer))
+        #expect(!newer.view.isDrillDue)
         newer.backups?.last = BackupTests.last(ago: 60)
-        #expect(drillIsDue(newer))
+        #expect(newer.view.isDrillDue)
     }
 
     @Test func `damage that a drill has found is answered with another backup, once`() {
         var drill = Self.drill(ago: 60, failures: 1)
         var seen = Self.cluster(drill)
         seen.spec.backup.schedule = try? Schedule(parsing: "@yearly")
-        #expect(backupDue(seen) == nil)
+        #expect(seen.view.dueBackup == nil)
         drill.hasFoundDamage = true
         seen.backups?.drill = drill
-        #expect(backupDue(seen)?.reason == "the restore drill found a damaged backup")
+        #expect(seen.view.dueBackup?.reason == "the restore drill found a damaged backup")
         seen.backups?.last = BackupTests.last(ago: 0)
-        #expect(backupDue(seen) == nil)
+        #expect(seen.view.dueBackup == nil)
     }
 
     @Test func `the status says what the last one has shown`() {

@@ -18,7 +18,7 @@ import Testing
         #expect(plan(led).steps == [.defragment(member: "orders-0")])
         seen.spaceWork.defragmented.insert("orders-0")
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason).contains("NoSpace"))
+        #expect(plan(seen).notes.map(\.reason).contains(.noSpace))
         for index in 0..<3 { seen = seen.with(index) { $0.probe.dbSize = 899 } }
         #expect(plan(seen).steps == [.disarm(seen.alarms)])
     }
@@ -41,7 +41,7 @@ import Testing
         seen.spaceWork.compaction = .init(revision: 5, at: seen.now.monotonic)
         for index in 0..<3 { seen = seen.with(index) { $0.probe.dbSizeInUse = 900 } }
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason).contains("NoSpace"))
+        #expect(plan(seen).notes.map(\.reason).contains(.noSpace))
         seen = seen.with(2) { $0.probe.dbSizeInUse = 899 }
         #expect(plan(seen).steps == [.defragment(member: "orders-2")])
     }
@@ -66,7 +66,7 @@ import Testing
         seen.disks = [disk("orders-1", 499), disk("orders-2", 500)]
         #expect(plan(seen).steps == [.defragment(member: "orders-2")])
         seen.spaceWork.defragmented = ["orders-0", "orders-2"]
-        let told = plan(seen).notes.last { $0.reason == "DiskPressure" }?.message
+        let told = plan(seen).notes.last { $0.reason == .diskPressure }?.message
         #expect(
             plan(seen).steps.isEmpty && told?.contains("not enough free space in /orders-1") == true
         )
@@ -77,7 +77,7 @@ import Testing
         seen.spaceWork.compaction = .init(revision: 5, at: seen.now.monotonic)
         seen.spaceWork.defragmented = ["orders-0", "orders-1", "orders-2"]
         seen.spec.storage.quota = Quantity(bytes: 9000)
-        let told = plan(seen).notes.last { $0.reason == "NoSpace" }?.message
+        let told = plan(seen).notes.last { $0.reason == .noSpace }?.message
         #expect(told?.contains("delete keys until the database is below 90% of 1k") == true)
     }
 
@@ -85,7 +85,7 @@ import Testing
         var seen = Orders.full().hanging(2, for: .seconds(5))
         seen.spaceWork.compaction = .init(revision: 5, at: seen.now.monotonic)
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason).contains("NoSpace"))
+        #expect(plan(seen).notes.map(\.reason).contains(.noSpace))
         let five = Orders.voters(5)
         seen.spec = five.spec
         seen.memberList = five.memberList

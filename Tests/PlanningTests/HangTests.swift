@@ -12,7 +12,7 @@ import Testing
         #expect(plan(seen).steps == [.restart(member: "orders-2")])
         seen = seen.with(2) { $0.killedAt = Orders.now.monotonic - .seconds(100) }
         #expect(!plan(seen).steps.contains(.restart(member: "orders-2")))
-        #expect(plan(seen).notes.contains { $0.reason == "ProcessStuck" })
+        #expect(plan(seen).notes.contains { $0.reason == .processStuck })
         seen.spec.replicas = 4
         #expect(plan(seen).steps == [.enlist])
     }
@@ -66,7 +66,7 @@ import Testing
     @Test func `rule 16: nobody is restarted while the others are no quorum`() {
         let seen = Orders.healthy().hanging(1, for: .seconds(99)).hanging(2, for: .seconds(99))
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason).contains("MemberUnhealthy"))
+        #expect(plan(seen).notes.map(\.reason).contains(.memberUnhealthy))
     }
 
     /// Nobody serves: the first knows no leader, and the others have answered nothing for 99 s,
@@ -168,7 +168,7 @@ import Testing
         let given = Orders.voters(5).hanging(3, for: .seconds(300), restarted: true)
         #expect(plan(given.verified).steps.map(\.description) == ["mark orders-3 for removal"])
         let held = plan(given.hanging(4, for: .seconds(5), restarted: true))
-        #expect(held.steps.isEmpty && held.notes.map(\.reason).contains("ReplacementHeld"))
+        #expect(held.steps.isEmpty && held.notes.map(\.reason).contains(.replacementHeld))
         // Nor while another was asked to end and takes no notice.
         let ending = given.hanging(4, for: .seconds(90)).with(4) { $0.isStopping = true }
         #expect(plan(ending).steps == [.restart(member: "orders-4")])
@@ -211,7 +211,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
         seen = seen.with(1) { $0.vainRestarts = 0 }
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.last?.reason == "ObserverSuspect")
+        #expect(plan(seen).notes.last?.reason == .observerSuspect)
     }
 
     @Test func `rule 16: a member that refuses the operator is no dead one`() {

@@ -16,7 +16,7 @@ import Testing
         #expect(plan(one.with(2) { $0.directory = .unknown("its disk is away") }).steps.isEmpty)
         let two = one.with(2) { $0.directory = .gone }.with { $0.members[2].hasLog = true }
         #expect(plan(two).steps.isEmpty)
-        #expect(plan(two).notes.contains { $0.reason == "DataVanished" })
+        #expect(plan(two).notes.contains { $0.reason == .dataVanished })
     }
 
     @Test func `so is who runs on a database that was deleted, but not one that still makes it`() {
@@ -26,7 +26,7 @@ import Testing
         seen.members[1].withoutFilesSince = seen.now.monotonic - .seconds(60)
         #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
         let starting = plan(seen.with(1) { $0.probe = Probe(.unreachable) })
-        #expect(starting.steps.isEmpty && !starting.notes.contains { $0.reason == "DataVanished" })
+        #expect(starting.steps.isEmpty && !starting.notes.contains { $0.reason == .dataVanished })
     }
 
     private let t = Orders.now.wall
@@ -101,13 +101,13 @@ import Testing
         seen = Orders.healthy().hanging(2, for: .seconds(5))
         seen.comparisons = [comparison(5, [7, 8, 7]), comparison(1, [7, 8, 7])]
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason).contains("ReplacementHeld"))
+        #expect(plan(seen).notes.map(\.reason).contains(.replacementHeld))
     }
 
     @Test func `rule 5: one directory that cannot be read blocks every replacement`() {
         var seen = Orders.voters(5).lost(1).ended(2).with(2) { $0.directory = .unknown("EIO") }
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason).contains("ReplacementHeld"))
+        #expect(plan(seen).notes.map(\.reason).contains(.replacementHeld))
         seen = seen.with(2) { $0.directory = .intact }
         #expect(plan(seen).steps == [.start(member: "orders-2", as: .existing)])
     }
@@ -131,7 +131,7 @@ import Testing
         #expect(plan(lost(after: .removed)).steps.count == 1)
         var seen = lost(after: .dataLost)
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.last?.reason == "ReplacementHeld")
+        #expect(plan(seen).notes.last?.reason == .replacementHeld)
         seen.now.wall = Timestamp(seconds: t.seconds + 1)
         #expect(plan(seen).steps.count == 1)
         // A clock that was put back by a day does not forbid it for a day.
@@ -288,7 +288,7 @@ import Testing
         #expect(plan(stopping).steps == [.restart(member: "orders-4")])
         let starting = stopping.with(4) { $0.isStopping = false }
         #expect(plan(starting).steps.isEmpty)
-        #expect(plan(starting).notes.contains { $0.reason == "DepartureHeld" })
+        #expect(plan(starting).notes.contains { $0.reason == .departureHeld })
     }
 
     @Test func `where there are users who joins starts twice, the second time with all of them`() {
@@ -445,7 +445,7 @@ import Testing
             let plan = plan(seen)
             #expect(plan.steps.count == 1, "\(count) to \(wanted)")
             #expect(plan.steps.first == .enlist || count > wanted)
-            #expect(plan.notes.map(\.reason) == ["Scaling"])
+            #expect(plan.notes.map(\.reason) == [.scaling])
         }
     }
 
@@ -483,7 +483,7 @@ import Testing
         }
         #expect(plan(seen(given: 2)).steps.map(\.description) == ["mark orders-3 for removal"])
         #expect(plan(seen(given: 3)).steps.isEmpty)
-        let held = plan(seen(given: 3)).notes.last { $0.reason == "ReplacementHeld" }
+        let held = plan(seen(given: 3)).notes.last { $0.reason == .replacementHeld }
         #expect(held?.member == "orders-3")
     }
 }

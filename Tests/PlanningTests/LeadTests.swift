@@ -16,10 +16,10 @@ import Testing
         #expect(plan(seen).steps.isEmpty && plan(seen).notes.isEmpty)
         seen.leaderLosses = losses(0, 1, 0)
         #expect(plan(seen).steps == [.moveLeader(to: "orders-2")])
-        #expect(plan(seen).notes.map(\.reason) == ["LeaderUnstable"])
+        #expect(plan(seen).notes.map(\.reason) == [.leaderUnstable])
         seen.leaderMovedAt = now - .seconds(599)
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason) == ["LeaderUnstable"])
+        #expect(plan(seen).notes.map(\.reason) == [.leaderUnstable])
         seen.leaderMovedAt = now - .seconds(600)
         #expect(plan(seen).steps == [.moveLeader(to: "orders-2")])
     }
@@ -29,7 +29,7 @@ import Testing
         // All lose it alike: that is the network, or the machine.
         seen.leaderLosses = losses(0, 1, 2, 0, 1, 2)
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason) == ["LeaderUnstable"])
+        #expect(plan(seen).notes.map(\.reason) == [.leaderUnstable])
         // The leader has lost it once, and that may be chance.
         seen.leaderLosses = losses(0, 1, 1, 1)
         #expect(plan(seen).steps.isEmpty)
@@ -44,13 +44,13 @@ import Testing
         #expect(plan(seen).steps.isEmpty && plan(seen).notes.isEmpty)
         seen = seen.with(0) { $0.slowSyncs = 3 }.with(1) { $0.probe.appliedIndex = 5 }
         #expect(plan(seen).steps == [.moveLeader(to: "orders-1")])
-        #expect(plan(seen).notes.map(\.reason) == ["SlowDisk"])
+        #expect(plan(seen).notes.map(\.reason) == [.slowDisk])
         // Not to another slow one.
         seen = seen.with(1) { $0.slowSyncs = 7 }
         #expect(plan(seen).steps == [.moveLeader(to: "orders-2")])
         seen = seen.with(2) { $0.slowSyncs = 7 }
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason) == ["SlowDisk", "SlowDisk", "SlowDisk"])
+        #expect(plan(seen).notes.map(\.reason) == [.slowDisk, .slowDisk, .slowDisk])
         // Nor as long as it lasts.
         seen.leaderMovedAt = now
         #expect(plan(seen).steps.isEmpty)
@@ -98,13 +98,13 @@ import Testing
         }
         #expect(plan(short(lost, free: 356)).steps.count == 1)
         let held = plan(short(lost, free: 355))
-        #expect(held.steps.isEmpty && held.notes.last?.reason == "DiskPressure")
+        #expect(held.steps.isEmpty && held.notes.last?.reason == .diskPressure)
         // One more member.
         var few = Orders.healthy()
         few.spec.replicas = 5
         #expect(plan(short(few, free: 256)).steps == [.enlist])
         #expect(plan(short(few)).steps.isEmpty)
-        #expect(plan(short(few)).notes.map(\.reason).contains("DiskPressure"))
+        #expect(plan(short(few)).notes.map(\.reason).contains(.diskPressure))
         // Fewer need no room.
         few.spec.replicas = 1
         #expect(plan(short(few)).steps.count == 1)
@@ -136,7 +136,7 @@ import Testing
     func `rule 9: a member that a full disk has ended waits for space`(cause: ExitCause) {
         let ended = Orders.healthy().ended(1, cause)
         let held = plan(short(ended, free: 31))
-        #expect(held.steps.isEmpty && held.blockedBy == "NoSpace")
+        #expect(held.steps.isEmpty && held.blockedBy == .noSpace)
         #expect(held.notes.last?.message.contains("when 32Mi of disk space is free") == true)
         #expect(plan(short(ended, free: 32)).steps == [.start(member: "orders-1", as: .existing)])
         // The others go on; and it is not replaced for that.
@@ -145,13 +145,13 @@ import Testing
         #expect(plan(short(old, free: 31)).steps == [])
         // All of them: nothing to do but to wait.
         let all = plan(short(ended.ended(0, cause).ended(2, cause), free: 0))
-        #expect(all.steps.isEmpty && all.blockedBy == "NoSpace")
+        #expect(all.steps.isEmpty && all.blockedBy == .noSpace)
     }
 
     @Test func `rule 9: a disk that is filling up is told of once`() {
         let first = plan(short(Orders.healthy(), free: 200)).notes
         let second = plan(short(Orders.healthy(), free: 100)).notes
-        #expect(first.map(\.reason) == ["DiskPressure"] && first[0].isAbout(second[0]))
+        #expect(first.map(\.reason) == [.diskPressure] && first[0].isAbout(second[0]))
         #expect(plan(short(Orders.healthy(), free: 256)).notes.isEmpty)
     }
 
@@ -199,11 +199,11 @@ import Testing
             return seen
         }
         let notes = plan(seen(home: 1000, apart: 255)).notes
-        #expect(notes.map(\.reason) == ["DiskPressure"] && notes[0].member == "orders-1")
+        #expect(notes.map(\.reason) == [.diskPressure] && notes[0].member == "orders-1")
         #expect(notes[0].message.contains("is free in /b (used by orders-1)"))
         // It has ended for want of room there, and not here.
         let ended = seen(home: 1000, apart: 31).ended(1, .noSpace("x"))
-        #expect(plan(ended).blockedBy == "NoSpace")
+        #expect(plan(ended).blockedBy == .noSpace)
         #expect(plan(seen(home: 31, apart: 1000).ended(1, .noSpace("x"))).steps.count == 1)
         // There must be room for another member where that one stores.
         func grow(home: Int64, apart: Int64) -> [Step] {
@@ -219,7 +219,7 @@ import Testing
     }
 
     private func advice(_ seen: Observation) -> String {
-        plan(seen).notes.first { $0.reason == "DiskPressure" }?.message ?? ""
+        plan(seen).notes.first { $0.reason == .diskPressure }?.message ?? ""
     }
 
     @Test func `rule 9: only what left a whole and equal cluster is named as removable`() {
@@ -295,7 +295,7 @@ import Testing
         var seen = Orders.healthy()
         seen.strays = ["process 12 uses /s/trash/1-orders-3/data"]
         let found = plan(seen)
-        #expect(found.steps.isEmpty && found.notes.map(\.reason) == ["ForeignProcess"])
+        #expect(found.steps.isEmpty && found.notes.map(\.reason) == [.foreignProcess])
         #expect(found.notes.first?.message.contains("process 12 uses /s/trash") == true)
     }
 }

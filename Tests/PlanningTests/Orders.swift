@@ -205,6 +205,18 @@ extension Observation {
         return record
     }
 
+    var view: ClusterView { ClusterView(known, self) }
+
+    /// The same with the WALs read. Members that are not given end at index 1 of term 1.
+    func withWALs(_ ends: [Int: (term: UInt64, index: UInt64)] = [:]) -> Observation {
+        var copy = self
+        for index in members.indices where members[index].directory == .intact {
+            let end = ends[index] ?? (1, 1)
+            copy.members[index].walEnd = WALEnd(term: end.term, index: end.index, commit: 1)
+        }
+        return copy
+    }
+
     func with(record change: (inout ClusterRecord) -> Void) -> Observation {
         guard case .read(var record) = record else { return self }
         change(&record)

@@ -17,7 +17,7 @@ import Testing
     @Test func `two that were swapped come back by way of a free name`() {
         let first = plan(stopped([others(1), others(0), .intact]))
         #expect(first.steps == [.putAside(member: "orders-1", from: "orders-0")])
-        #expect(first.notes.map(\.reason) == ["ForeignData", "ForeignData"])
+        #expect(first.notes.map(\.reason) == [.foreignData, .foreignData])
         // What each rename leaves is all that the next step needs.
         let second = plan(stopped([.gone, others(0), .intact]))
         #expect(second.steps == [.putBack(member: "orders-0", from: "orders-1")])
@@ -77,7 +77,7 @@ import Testing
                 .start(member: "orders-2", as: .existing),
             ]
         )
-        #expect(doubled.notes.map(\.reason) == ["ForeignData"])
+        #expect(doubled.notes.map(\.reason) == [.foreignData])
         let unsure = plan(stopped([others(1), .unknown("EIO"), .intact]))
         #expect(unsure.steps == [.start(member: "orders-2", as: .existing)])
     }

@@ -22,14 +22,14 @@ import Testing
         #expect(plan(seen.with(2) { $0.directory = .unknown("EIO") }).steps.isEmpty)
         let unknown = Orders.voters(5).lost(0).lost(1).lost(2).ended(3)
             .with(3) { $0.directory = .unknown("not mounted") }
-        #expect(plan(unknown).blockedBy == "QuorumUnknown")
+        #expect(plan(unknown).blockedBy == .quorumUnknown)
     }
 
     @Test func `rule 5: the policy says who decides that a cluster is built anew`() {
         var seen = Orders.healthy().lost(1).lost(2)
         seen.quorumLostSince = .zero
         seen.spec.healing.quorumLoss.policy = .never
-        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == "QuorumLost")
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .quorumLost)
         seen.spec.healing.quorumLoss.policy = .manual
         #expect(plan(seen).steps.isEmpty && plan(seen).reason.contains("recover-cluster"))
         func consenting(to id: String) -> Observation {
@@ -67,7 +67,7 @@ import Testing
             record.update("orders-3") { $0.departure = departure }
         }
         (seen.memberList, seen.quorumLostSince) = (nil, .zero)
-        #expect(!isLost(seen.known, seen))
+        #expect(!ClusterView(seen.known, seen).hasLostQuorum)
         // Two of three would have a leader: they are two of four.
         for index in 0..<2 {
             seen = seen.hanging(index, for: .seconds(400))
@@ -85,7 +85,7 @@ import Testing
         }
         (seen.memberList, seen.quorumLostSince) = (nil, .zero)
         // Two of three would be a quorum.
-        #expect(!isLost(seen.known, seen))
+        #expect(!ClusterView(seen.known, seen).hasLostQuorum)
         for index in [0, 3] {
             seen = seen.hanging(index, for: .seconds(400))
                 .with(index) { $0.probe = Probe(.noLeader) }
@@ -93,9 +93,11 @@ import Testing
         #expect(plan(seen).steps == [.beginRecovery])
         // Once they are stopped nobody could tell any more, so it is kept.
         let stopped = seen.ended(0).ended(3)
-        #expect(!isLost(stopped.known, stopped))
-        let begun = stopped.with { $0.keepVotes(of: presumedVoters(seen.known, seen).map(\.name)) }
-        #expect(isLost(begun.known, begun))
+        #expect(!ClusterView(stopped.known, stopped).hasLostQuorum)
+        let begun = stopped.with {
+            $0.keepVotes(of: ClusterView(seen.known, seen).presumedVoters.map(\.name))
+        }
+        #expect(ClusterView(begun.known, begun).hasLostQuorum)
     }
 
     @Test func `rule 12: a recovery begins anew when somebody starts an old member meanwhile`() {
@@ -136,7 +138,7 @@ import Testing
         }
         #expect(plan(seen).steps == [.stop(members: ["orders-0"])])
         seen = seen.ended(0, .stopped)
-        #expect(plan(seen).steps == [.chooseSurvivor])
+        #expect(plan(seen.withWALs()).steps.map(\.kind) == ["SelectSurvivor"])
         // Whoever cannot be read may be the one that knows most.
         func unsure(_ state: DirectoryState) -> Plan {
             plan(
@@ -146,7 +148,7 @@ import Testing
             )
         }
         for state in [DirectoryState.unknown("EIO"), .foreign("orders-9's")] {
-            #expect(unsure(state).steps.isEmpty && unsure(state).blockedBy == "QuorumUnknown")
+            #expect(unsure(state).steps.isEmpty && unsure(state).blockedBy == .quorumUnknown)
         }
         // What only stands in the wrong place is put back first.
         #expect(
@@ -156,11 +158,20 @@ import Testing
         #expect(unsure(.aside).steps == [.putBack(member: "orders-3", from: ".orders-3")])
         let back = seen.with(2) { $0.directory = .intact }
         #expect(plan(back).steps == [.cancelRecovery])
+        let survivor = seen.members.first { $0.directory == .intact }?.name ?? ""
         for (phase, step) in [
             (Recovery.Phase.salvaging, Step.salvage), (.building, .buildSeed),
             (.retiring, .retireOld),
         ] {
-            #expect(plan(seen.with { $0.recovery?.phase = phase }).steps == [step])
+            let advanced = seen.with { record in
+                record.chooseSurvivor(
+                    survivor,
+                    walEnd: .init(term: 1, index: 1, commit: 1),
+                    nonce: ""
+                )
+                record.recovery?.phase = phase
+            }
+            #expect(plan(advanced).steps == [step])
             // Until the new cluster takes the place of the old it is not too late to go back.
             let steps = plan(back.with { $0.recovery?.phase = phase }).steps
             #expect(steps == [phase == .retiring ? step : .cancelRecovery])
@@ -171,13 +182,13 @@ import Testing
         let seen = Orders.healthy().lost(1).lost(2).ended(0).with { record in
             record.recovery = Recovery(why: "it is lost", at: Orders.now.wall)
         }.with(0) { $0.process = .foreign("process 99") }
-        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == "ForeignProcess")
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .foreignProcess)
     }
 
     @Test func `nothing is seeded when everything is lost`() {
         let seen = Orders.healthy().lost(0).lost(1).lost(2)
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).blockedBy == "EverythingLost")
+        #expect(plan(seen).blockedBy == .everythingLost)
     }
 
     @Test func `when everything is lost it says for how long it waits before a backup is taken`() {
@@ -192,15 +203,15 @@ import Testing
             generation: 1
         )
         seen.quorumLostSince = seen.now.monotonic - .seconds(20)
-        #expect(plan(seen).blockedBy == nil && restoreToPrepare(seen) == nil)
+        #expect(plan(seen).blockedBy == nil && seen.view.restoreToFetch == nil)
         #expect(
             plan(seen).waitingFor?.contains("to reappear (100s until the latest backup") == true
         )
-        #expect(plan(seen).notes.contains { $0.reason == "EverythingLost" })
+        #expect(plan(seen).notes.contains { $0.reason == .everythingLost })
         seen.quorumLostSince = .zero
-        #expect(restoreToPrepare(seen)?.id == "data-loss-1")
+        #expect(seen.view.restoreToFetch?.id == "data-loss-1")
         seen.spec.healing.dataLoss.policy = .never
-        #expect(plan(seen).blockedBy == "EverythingLost")
+        #expect(plan(seen).blockedBy == .everythingLost)
         #expect(plan(seen).reason.contains("backup full-1 with `etcd-operator restore orders`"))
     }
 
@@ -213,7 +224,7 @@ import Testing
             member.probe = Probe(verdict)
         }
         seen.quorumLostSince = .zero
-        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == "DataVanished")
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .dataVanished)
     }
 
     @Test func `who runs on deleted files is the last to know them, and is not ended`() {
@@ -223,7 +234,7 @@ import Testing
         }
         seen.quorumLostSince = .zero
         seen = seen.with { $0.update("orders-0") { $0.hasLog = true } }
-        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == "DataVanished")
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .dataVanished)
     }
 
     @Test func `a recovery ends when its only survivor has nothing either`() {
@@ -231,7 +242,7 @@ import Testing
             record.recovery = Recovery(why: "lost", at: Orders.now.wall)
         }
         #expect(plan(seen).steps == [.cancelRecovery])
-        #expect(plan(seen.with { $0.recovery = nil }).blockedBy == "EverythingLost")
+        #expect(plan(seen.with { $0.recovery = nil }).blockedBy == .everythingLost)
     }
 
     @Test func `a damaged survivor is not followed by a learner that nobody has asked about`() {
@@ -242,7 +253,7 @@ import Testing
         seen = seen.with {
             $0.accepted.metadata.annotations["etcd-operator.dev/recover-cluster"] = id
         }
-        #expect(plan(seen).steps == [.chooseSurvivor])
+        #expect(plan(seen.withWALs()).steps.map(\.kind) == ["SelectSurvivor"])
     }
 
     /// Its copy of the record was written before it got its vote, and is all that is left.
@@ -291,7 +302,7 @@ import Testing
             .with { $0.update("orders-1") { ($0.isVoter, $0.hasLog) = (false, true) } }
             .lost(0).with(1) { $0.probe = Probe(.noLeader) }
         seen.quorumLostSince = .zero
-        #expect(plan(seen).blockedBy == "QuorumLost")
+        #expect(plan(seen).blockedBy == .quorumLost)
         #expect(plan(seen).reason.contains("Learner orders-1 has a copy"))
         let id = seen.known.clusterID
         seen = seen.with {
@@ -307,7 +318,7 @@ import Testing
         seen.quorumLostSince = .zero
         let steps = plan(seen).steps
         #expect(steps.allSatisfy { $0 != .beginRecovery }, "\(steps)")
-        #expect(!plan(seen).notes.contains { $0.reason == "QuorumLost" })
+        #expect(!plan(seen).notes.contains { $0.reason == .quorumLost })
     }
 
     @Test func `rule 3: who has left does not count among those that are left`() {
@@ -347,9 +358,9 @@ import Testing
         #expect(plan(seen(logUntil: 7) { _ in }).steps == [.buildSeed])
         let behind = seen(logUntil: 9) { _ in }
         #expect(plan(behind).steps.isEmpty && plan(behind).waitingFor != nil)
-        let wanted = restoreToPrepare(behind)
+        let wanted = behind.view.restoreToFetch
         #expect(wanted?.id == "data-loss-1" && wanted?.backup == "latest")
-        #expect(backupErrands(behind).contains { $0.kind == .fetching })
+        #expect(plan(behind).jobs.contains { $0.kind == .fetching })
 
         func fetched(_ change: (inout PreparedRestore) -> Void) -> Plan {
             var prepared = PreparedRestore(wanted ?? .init(), tried: Orders.now.wall)
@@ -390,7 +401,7 @@ import Testing
             }
         }
         #expect(plan(deposed(3)).steps == [.buildSeed])
-        #expect(restoreToPrepare(deposed(4))?.id == "data-loss-1")
+        #expect(deposed(4).view.restoreToFetch?.id == "data-loss-1")
         #expect(plan(deposed(4, fetched: 5)).steps != [.buildSeed])
         // A part of the log was damaged: the survivor may have more of what was acknowledged.
         #expect(plan(deposed(4, fetched: 4)).steps == [.buildSeed])

@@ -9,7 +9,7 @@ import Testing
     private func refusal(_ reason: String, _ seen: Observation) -> String? {
         let plan = plan(seen)
         guard plan.steps.isEmpty else { return nil }
-        return plan.notes.last { $0.reason == reason }?.message
+        return plan.notes.last { $0.reason.rawValue == reason }?.message
     }
 
     private func leaving(_ cause: Departure.Cause) -> Departure {

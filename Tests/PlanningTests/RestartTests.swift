@@ -57,13 +57,13 @@ import Testing
     @Test func `rule 5: an unreadable directory is no lost one`() {
         let seen = Orders.healthy().ended(1).with(1) { $0.directory = .unknown("EIO") }
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason) == ["DirectoryUnknown"])
+        #expect(plan(seen).notes.map(\.reason) == [.directoryUnknown])
     }
 
     @Test func `rule 5: that is told while its member still runs`() {
         let seen = Orders.healthy().with(1) { $0.directory = .unknown("EIO") }
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason) == ["DirectoryUnknown"])
+        #expect(plan(seen).notes.map(\.reason) == [.directoryUnknown])
     }
 
     @Test func `the wait doubles from a fifth of a second to half a minute`() {
@@ -126,7 +126,7 @@ import Testing
     ])
     func `rule 15: an exit is classified by the last words`(line: String, reason: String) {
         let log = "2026-11-22 started\n\(line)\n"
-        #expect(ExitCause(.code(1), log: log).reason == reason)
+        #expect(ExitCause(.code(1), log: log).reason.rawValue == reason)
         #expect(ExitCause(.signal(9), log: log) == .signal(9))
         #expect(ExitCause(.code(0), log: log) == .clean)
         // Nobody knows whether those words have to do with its end: they are told.
@@ -161,7 +161,7 @@ import Testing
         #"{"level":"panic","msg":"failed to open database","error":"checksum error"}"#,
     ])
     func `rule 15: rows that nobody can read are damage`(line: String) {
-        #expect(ExitCause(.code(1), log: line).reason == "DataCorrupt")
+        #expect(ExitCause(.code(1), log: line).reason.rawValue == "DataCorrupt")
     }
 
     /// What etcd 3.4.23 and 3.5.1 said when their files were removed, cut short or written over.
@@ -180,7 +180,7 @@ import Testing
     ])
     func `rule 15: files that are missing or too short are damage`(line: String) {
         let stack = line.contains("panic") ? String(repeating: "\nmain.main()", count: 40) : ""
-        #expect(ExitCause(.code(2), log: line + stack).reason == "DataCorrupt")
+        #expect(ExitCause(.code(2), log: line + stack).reason.rawValue == "DataCorrupt")
     }
 
     @Test(arguments: [
@@ -200,7 +200,7 @@ import Testing
         (77, "StartRefused"),
     ])
     func `rule 15: our own member's exit codes outrank its words`(code: Int32, reason: String) {
-        #expect(ExitCause(.code(code), log: "walpb: crc mismatch\n").reason == reason)
+        #expect(ExitCause(.code(code), log: "walpb: crc mismatch\n").reason.rawValue == reason)
     }
 
     /// `simulate --world operators --seed 102` found two that waited for ever.

@@ -46,7 +46,7 @@ import Testing
         seen.spec.restore = Self.spec { $0.allowsOldUsers = true }
         #expect(plan(seen).notes.isEmpty)
         seen.spec.restore = Self.spec { $0.backup = "full-2" }
-        #expect(plan(seen).notes.map(\.reason) == ["RestoreIgnored"])
+        #expect(plan(seen).notes.map(\.reason) == [.restoreIgnored])
         #expect(plan(seen).steps.isEmpty)
     }
 
@@ -66,17 +66,17 @@ import Testing
         var seen = Orders.healthy()
         let wanted = Self.spec { _ in }
         seen.spec.restore = wanted
-        #expect(restoreToPrepare(seen) == wanted)
+        #expect(seen.view.restoreToFetch == wanted)
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason).contains("RestorePreparing"))
+        #expect(plan(seen).notes.map(\.reason).contains(.restorePreparing))
 
         let ready = Self.prepared(wanted)
         seen.prepared = ready
-        #expect(restoreToPrepare(seen) == nil)
+        #expect(seen.view.restoreToFetch == nil)
         #expect(plan(seen).steps == [.beginRestore(ready)])
         // Whoever is paused, or told to stop, is left alone.
         seen.spec.paused = true
-        #expect(plan(seen).steps.isEmpty && restoreToPrepare(seen) == nil)
+        #expect(plan(seen).steps.isEmpty && seen.view.restoreToFetch == nil)
     }
 
     @Test func `no restore begins while nobody can tell what is in a member's place`() {
@@ -87,9 +87,9 @@ import Testing
         // All would be stopped, and then wait for that.
         let unread = seen.with(2) { $0.directory = .unknown("input/output error") }
         #expect(plan(unread).steps.isEmpty)
-        #expect(plan(unread).notes.contains { $0.reason == "RestoreFailed" })
+        #expect(plan(unread).notes.contains { $0.reason == .restoreFailed })
         let held = seen.ended(1).with(1) { $0.process = .foreign("process 99") }
-        #expect(plan(held).notes.contains { $0.reason == "RestoreFailed" })
+        #expect(plan(held).notes.contains { $0.reason == .restoreFailed })
     }
 
     @Test func `what was fetched for a restore that is taken back is in the way`() {
@@ -97,18 +97,18 @@ import Testing
         let wanted = Self.spec { _ in }
         seen.spec.restore = wanted
         seen.prepared = Self.prepared(wanted)
-        #expect(!hasLeftOverSnapshot(seen))
+        #expect(!plan(seen).dropsFetchedSnapshot)
         seen.spec.restore = nil
-        #expect(hasLeftOverSnapshot(seen))
+        #expect(plan(seen).dropsFetchedSnapshot)
         seen.prepared = nil
-        #expect(!hasLeftOverSnapshot(seen))
+        #expect(!plan(seen).dropsFetchedSnapshot)
     }
 
     @Test func `what another process fetches is not fetched a second time`() {
         var seen = Orders.healthy()
         seen.spec.restore = Self.spec { _ in }
         seen.fetching = "fetching full-1 1.0 MiB of 2.0 MiB"
-        #expect(restoreToPrepare(seen) == nil)
+        #expect(seen.view.restoreToFetch == nil)
         let told = status(of: seen, plan: plan(seen), failure: nil, previous: nil).restore
         #expect(told?.phase == .preparing && told?.message == seen.fetching)
     }
@@ -143,10 +143,10 @@ import Testing
         seen.prepared = Self.prepared(wanted)
         let done = RestoreRecord(id: "back", begun: Orders.now.wall, source: "x", revision: 4)
         let after = seen.with { $0.restores = [done] }
-        #expect(plan(after).steps.isEmpty && restoreToPrepare(after) == nil)
+        #expect(plan(after).steps.isEmpty && after.view.restoreToFetch == nil)
         var mended = after
         mended.spec.restore?.backup = "full-7"
-        #expect(plan(mended).steps.isEmpty && restoreToPrepare(mended) == nil)
+        #expect(plan(mended).steps.isEmpty && mended.view.restoreToFetch == nil)
     }
 
     /// Three members that serve while a restore has got so far.
@@ -167,7 +167,7 @@ import Testing
         var edited = seen
         edited.spec.restore?.backup = "full-2"
         #expect(!plan(seen).steps.isEmpty && plan(edited).steps == plan(seen).steps)
-        #expect(restoreToPrepare(edited) == nil)
+        #expect(edited.view.restoreToFetch == nil)
         // Another id takes it back, until the new cluster has taken the place of the old.
         edited.spec.restore?.id = "other"
         let steps = plan(edited).steps
@@ -182,8 +182,8 @@ import Testing
             seen = seen.ended(index, .stopped)
         }
         let held = seen.with(1) { $0.process = .foreign("process 99") }
-        #expect(plan(held).steps.isEmpty && plan(held).blockedBy == "ForeignProcess")
-        #expect(plan(seen).steps == [.chooseSurvivor])
+        #expect(plan(held).steps.isEmpty && plan(held).blockedBy == .foreignProcess)
+        #expect(plan(seen.withWALs()).steps.map(\.kind) == ["SelectSurvivor"])
     }
 
     @Test func `rule 17: while the quorum is lost a restore begins once its backup is here`() {
@@ -192,7 +192,7 @@ import Testing
         seen.quorumLostSince = .zero
         seen.spec.restore = wanted
         // Clients need not wait for a backup that may never come.
-        #expect(restoreToPrepare(seen) == wanted)
+        #expect(seen.view.restoreToFetch == wanted)
         #expect(plan(seen).steps == [.beginRecovery])
         seen.prepared = Self.prepared(wanted)
         #expect(plan(seen).steps == [.beginRestore(Self.prepared(wanted))])
@@ -203,7 +203,7 @@ import Testing
             .undeclared
         #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])
         for index in 0..<3 { seen = seen.ended(index, .stopped) }
-        #expect(plan(seen).steps == [.discard] && restoreToPrepare(seen) == nil)
+        #expect(plan(seen).steps == [.discard] && seen.view.restoreToFetch == nil)
     }
 
     @Test func `rule 1: a cluster takes over what it had behind it in an earlier life`() {
@@ -223,19 +223,19 @@ import Testing
         seen.spec.restore = wanted
         for (failures, pause) in [(1, 10), (2, 20), (5, 160), (9, 300)] as [(Int, Int64)] {
             seen.prepared = Self.prepared(wanted, failures: failures)
-            #expect(restoreToPrepare(Self.later(pause - 1, seen)) == nil)
-            #expect(restoreToPrepare(Self.later(pause, seen)) == wanted)
+            #expect(Self.later(pause - 1, seen).view.restoreToFetch == nil)
+            #expect(Self.later(pause, seen).view.restoreToFetch == wanted)
         }
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.contains { $0.message.contains("the store is away") })
         seen.spec.restore?.backup = "full-2"
-        #expect(restoreToPrepare(seen)?.backup == "full-2")
+        #expect(seen.view.restoreToFetch?.backup == "full-2")
     }
 
     @Test func `rule 11: a new cluster begins with nothing once its store knows of no past`() {
         let seen = Self.new()
         #expect(plan(seen).waitingFor == "the cluster's initial data")
-        guard let question = restoreToPrepare(seen) else {
+        guard let question = seen.view.restoreToFetch else {
             Issue.record("the store is not asked")
             return
         }
@@ -246,29 +246,31 @@ import Testing
         asked.prepared = past
         #expect(plan(asked).steps == [.beginRestore(past)])
         asked.prepared?.snapshot = ""
-        #expect(plan(asked).steps.first == .begin && restoreToPrepare(asked) == nil)
+        #expect(plan(asked).steps.first == .begin && asked.view.restoreToFetch == nil)
     }
 
     @Test func `an unreachable store of a new cluster is not reported as a restore`() throws {
         var seen = Self.new()
-        let question = try #require(restoreToPrepare(seen))
-        #expect(plan(seen).notes.map(\.reason) == ["CheckingBackupStore"])
+        let question = try #require(seen.view.restoreToFetch)
+        #expect(plan(seen).notes.map(\.reason) == [.checkingBackupStore])
         seen.prepared = Self.prepared(question, failures: 1)
         let reported = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
         #expect(reported.restore == nil)
         #expect(reported.condition(.ready)?.reason == "BootstrapBlocked")
-        #expect(reported.conditions.allSatisfy { !$0.message.contains(formerLife) })
+        #expect(
+            reported.conditions.allSatisfy { !$0.message.contains(RestoreOrigin.earlierClusterID) }
+        )
     }
 
     @Test func `any spec edit ends the backoff of a failed fetch`() throws {
         var seen = Self.new()
-        let question = try #require(restoreToPrepare(seen))
+        let question = try #require(seen.view.restoreToFetch)
         var failed = Self.prepared(question, failures: 9)
         failed.generation = seen.generation
         seen.prepared = failed
-        #expect(restoreToPrepare(Self.later(2, seen)) == nil)
+        #expect(Self.later(2, seen).view.restoreToFetch == nil)
         seen.generation += 1
-        #expect(restoreToPrepare(Self.later(2, seen)) == question)
+        #expect(Self.later(2, seen).view.restoreToFetch == question)
     }
 
     @Test func `a restore cannot be undone before it has finished`() {
@@ -312,19 +314,19 @@ import Testing
         var seen = Orders.healthy().lost(0).lost(1).lost(2)
         seen.quorumLostSince = .zero
         seen.backups = BackupObservation(store: "/backups")
-        #expect(restoreToPrepare(seen) == nil)
+        #expect(seen.view.restoreToFetch == nil)
         seen.backups?.last = BackupTests.last(ago: 60)
-        #expect(restoreToPrepare(seen)?.id == "data-loss-\(seen.known.incarnation)")
+        #expect(seen.view.restoreToFetch?.id == "data-loss-\(seen.known.incarnation)")
         for policy in [ClusterSpec.QuorumLoss.Policy.manual, .never] {
             var other = seen
             other.spec.healing.dataLoss.policy = policy
-            #expect(restoreToPrepare(other) == nil)
+            #expect(other.view.restoreToFetch == nil)
         }
         // One that may come back knows more than any backup.
-        #expect(restoreToPrepare(seen.with(1) { $0.directory = .intact }) == nil)
-        #expect(restoreToPrepare(seen.with(1) { $0.directory = .unknown("EIO") }) == nil)
+        #expect(seen.with(1) { $0.directory = .intact }.view.restoreToFetch == nil)
+        #expect(seen.with(1) { $0.directory = .unknown("EIO") }.view.restoreToFetch == nil)
         seen.quorumLostSince = seen.now.monotonic - .seconds(1)
-        #expect(restoreToPrepare(seen) == nil)
+        #expect(seen.view.restoreToFetch == nil)
     }
 
     @Test func `a restore that cannot be had does not keep lost data from being replaced`() throws {
@@ -332,18 +334,18 @@ import Testing
         seen.quorumLostSince = .zero
         seen.backups = BackupObservation(store: "/backups")
         seen.backups?.last = BackupTests.last(ago: 60)
-        let rescue = try #require(restoreToPrepare(seen))
+        let rescue = try #require(seen.view.restoreToFetch)
         let wanted = Self.spec { $0.file = "/mistyped.db" }
         seen.spec.restore = wanted
-        #expect(restoreToPrepare(seen) == wanted)
+        #expect(seen.view.restoreToFetch == wanted)
         seen.prepared = Self.prepared(wanted, failures: 1)
-        #expect(restoreToPrepare(Self.later(9, seen)) == nil)
-        #expect(restoreToPrepare(Self.later(10, seen)) == rescue)
+        #expect(Self.later(9, seen).view.restoreToFetch == nil)
+        #expect(Self.later(10, seen).view.restoreToFetch == rescue)
         seen.prepared = Self.prepared(rescue)
         #expect(plan(seen).steps == [.beginRestore(Self.prepared(rescue))])
         // Where nothing can be had somebody may mend the one or the other.
         seen.prepared = Self.prepared(rescue, failures: 1)
-        #expect(restoreToPrepare(seen) == wanted)
+        #expect(seen.view.restoreToFetch == wanted)
     }
 
     @Test func `what was fetched for a loss that was none does not do for the next one`() throws {
@@ -351,13 +353,13 @@ import Testing
         seen.quorumLostSince = .zero
         seen.backups = BackupObservation(store: "/backups")
         seen.backups?.last = BackupTests.last(ago: 60)
-        let wanted = try #require(restoreToPrepare(seen))
+        let wanted = try #require(seen.view.restoreToFetch)
         seen.prepared = Self.prepared(wanted)
-        #expect(restoreToPrepare(seen) == nil)
+        #expect(seen.view.restoreToFetch == nil)
         // The disks came back, and an hour later they are gone for good.
         seen = Self.later(3600, seen)
-        #expect(restoreToPrepare(seen) == nil)
+        #expect(seen.view.restoreToFetch == nil)
         seen.backups?.last = BackupTests.last(ago: -1800)
-        #expect(restoreToPrepare(seen) == wanted)
+        #expect(seen.view.restoreToFetch == wanted)
     }
 }

@@ -43,7 +43,7 @@ import Testing
         #expect(cluster.seen.serving.count == 3)
         let halted = plan(cluster.seen)
         #expect(halted.phase == .running && halted.steps.isEmpty)
-        let note = halted.notes.first { $0.reason == "RolloutHalted" }
+        let note = halted.notes.first { $0.reason == .rolloutHalted }
         #expect(note?.message.contains("flag provided but not defined") == true)
 
         // Taken back, it is as it was; corrected, it goes on.
@@ -156,7 +156,7 @@ import Testing
         }
         cluster.edit { $0.healing.unhealthyAfter = .seconds(50) }
         #expect(cluster.settle().isEmpty)
-        #expect(plan(cluster.seen).notes.contains { $0.reason == "RolloutHalted" })
+        #expect(plan(cluster.seen).notes.contains { $0.reason == .rolloutHalted })
     }
 
     @Test func `rule 15: a joiner whose time is over halts what it refuses, also while it runs`() {

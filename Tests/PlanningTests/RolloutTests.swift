@@ -31,7 +31,7 @@ import Testing
         var cluster = Rehearsal()
         cluster.edit { $0.restartedAt = "now" }
         // Nobody shall take it for done before it has begun.
-        #expect(plan(cluster.seen).notes.contains { $0.reason == "RollingOut" })
+        #expect(plan(cluster.seen).notes.contains { $0.reason == .rollingOut })
         let done = cluster.settle()
         #expect(done.count { $0.hasPrefix("start orders-") } == 3, "\(done)")
         #expect(cluster.record.members.allSatisfy { $0.launch?.program == "new" })
@@ -172,7 +172,7 @@ import Testing
             let plan = plan(seen)
             let isHarmless = plan.steps.allSatisfy { !$0.isDisruptive }
             #expect(isHarmless, "\(plan.steps)")
-            return plan.notes.first { $0.reason == "RolloutHeld" }?.message
+            return plan.notes.first { $0.reason == .rolloutHeld }?.message
         }
         #expect(plan(begun).steps == [.relaunch(member: "orders-2")])
         #expect(

@@ -21,20 +21,20 @@ import Testing
         let plan = plan(seen)
         #expect(plan.steps.isEmpty)
         #expect(plan.reason == "cluster.json: checksum differs")
-        #expect(plan.blockedBy == "RecordUnusable")
-        #expect(plan.notes.map(\.reason) == ["RecordUnusable"])
+        #expect(plan.blockedBy == .recordUnusable)
+        #expect(plan.notes.map(\.reason) == [.recordUnusable])
     }
 
     @Test func `rule 13: nothing is decided while the process table cannot be read`() {
         var seen = Orders.healthy().ended(0)
         seen.processesUnknown = "/proc: too many open files"
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).notes.map(\.reason) == ["ProcessesUnknown"])
+        #expect(plan(seen).notes.map(\.reason) == [.processesUnknown])
     }
 
     @Test func `rule 13: a record that contradicts itself is refused`() {
         let seen = Orders.healthy().ended(0).with { $0.members.append($0.members[0]) }
-        #expect(plan(seen).notes.map(\.reason) == ["RecordUnusable"])
+        #expect(plan(seen).notes.map(\.reason) == [.recordUnusable])
         #expect(plan(seen).steps.isEmpty)
     }
 
@@ -48,13 +48,13 @@ import Testing
                 .start(member: "orders-2", as: .existing),
             ]
         )
-        #expect(plan.notes.map(\.reason) == ["ForeignData"])
+        #expect(plan.notes.map(\.reason) == [.foreignData])
     }
 
     @Test func `rule 13: a foreign cluster id at a quorum blocks everything`() {
         let seen = Orders.healthy().ended(2)
             .with(0) { $0.probe.clusterID = "bad" }.with(1) { $0.probe.clusterID = "bad" }
-        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == "ForeignCluster")
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .foreignCluster)
         let one = Orders.healthy().ended(2).with(0) { $0.probe.clusterID = "bad" }
         #expect(plan(one).steps == [.start(member: "orders-2", as: .existing)])
     }
@@ -71,7 +71,7 @@ import Testing
         let seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
             .with(0) { $0.process = .foreign("process 99 (etcd) uses its data directory") }
         #expect(!plan(seen).steps.contains(.start(member: "orders-0", as: .existing)))
-        #expect(plan(seen).notes.map(\.reason) == ["ForeignProcess"])
+        #expect(plan(seen).notes.map(\.reason) == [.foreignProcess])
     }
 
     @Test func `rule 10: a vanished spec changes nothing and healing goes on`() {
@@ -100,9 +100,9 @@ import Testing
         seen.missing = missing
         #expect(plan(seen).steps == (deletes ? [.latch(.deleted)] : []))
         let reasons = plan(seen).notes.map(\.reason)
-        #expect(reasons.contains("DeletionPending") == (missing.lasting < .seconds(600)))
+        #expect(reasons.contains(.deletionPending) == (missing.lasting < .seconds(600)))
         let isHeld = !missing.sourceReadable || missing.vanishedTogether > 1
-        #expect(reasons.contains("DeletionHeld") == isHeld)
+        #expect(reasons.contains(.deletionHeld) == isHeld)
     }
 
     @Test func `rule 12: a deleted cluster is stopped first and discarded only then`() {
@@ -129,7 +129,7 @@ import Testing
         let seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
             .with { $0.want(.down) }.with(1) { $0.process = .foreign("process 99") }
         #expect(plan(seen).phase == .stopping)
-        #expect(plan(seen).blockedBy == "ForeignProcess")
+        #expect(plan(seen).blockedBy == .foreignProcess)
     }
 
     @Test func `what was planned and not begun follows the spec`() {
@@ -176,7 +176,7 @@ import Testing
         #expect(plan(asleep).phase == .hibernated)
         asleep.spec.replicas = 5
         #expect(plan(asleep).steps.count == 3)
-        #expect(plan(asleep).notes.map(\.reason) == ["Scaling"])
+        #expect(plan(asleep).notes.map(\.reason) == [.scaling])
     }
 
     @Test func `the leader is stopped when no follower is left to take over`() {
@@ -219,13 +219,13 @@ import Testing
         seen.memberList?.entries.removeLast()
         let plan = plan(seen)
         #expect(plan.steps.map(\.description) == ["mark orders-2 for removal"])
-        #expect(plan.notes.map(\.reason) == ["MemberRemoved"])
+        #expect(plan.notes.map(\.reason) == [.memberRemoved])
     }
 
     @Test func `rule 17: a listed member that nobody knows is reported`() {
         var seen = Orders.healthy()
         seen.memberList?.entries.append(.init(id: "77", name: "stray", isLearner: false))
-        #expect(plan(seen).notes.map(\.reason) == ["UnknownMember"])
+        #expect(plan(seen).notes.map(\.reason) == [.unknownMember])
     }
 
     @Test func `a healthy cluster needs nothing`() {

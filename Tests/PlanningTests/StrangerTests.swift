@@ -24,7 +24,7 @@ import Testing
     @Test func `a quorum with somebody else's voter is no lost one`() {
         let seen = cluster(of: 2, and: started).lost(1)
         // Who serves has a quorum, though the third is out of our reach.
-        #expect(!isLost(seen.known, seen))
+        #expect(!ClusterView(seen.known, seen).hasLostQuorum)
         #expect(!plan(seen).steps.contains(.beginRecovery))
         var reached = seen
         reached.strangerProbes = ["f8": Probe(.serving)]
@@ -54,17 +54,17 @@ import Testing
             generation: 1
         )
         let found = plan(seen)
-        #expect(found.steps.isEmpty && found.blockedBy == "EverythingLost")
+        #expect(found.steps.isEmpty && found.blockedBy == .everythingLost)
         #expect(found.reason.contains("`etcdctl snapshot save`"))
-        #expect(restoreToPrepare(seen) == nil)
-        #expect(restoreToPrepare(seen.with { $0.strangers = nil }) != nil)
+        #expect(seen.view.restoreToFetch == nil)
+        #expect(seen.with { $0.strangers = nil }.view.restoreToFetch != nil)
     }
 
     @Test func `a voter that never starts is left out after a while`() {
         var seen = leaderless(cluster(of: 1, and: absent).with { $0.strangers = nil })
         seen.strangers = ["f9": seen.now.monotonic - .seconds(299)]
         #expect(seen.foundStrangers(seen.known) == [])
-        let note = plan(seen).notes.first { $0.reason == "UnknownMember" }
+        let note = plan(seen).notes.first { $0.reason == .unknownMember }
         #expect(note?.message.contains("start it at") == true)
         #expect(!plan(seen).steps.contains(.beginRecovery))
         seen.strangers = ["f9": seen.now.monotonic - .seconds(300)]
@@ -72,14 +72,14 @@ import Testing
         #expect(plan(seen.with { $0.strangers = [absent] }).steps == [.beginRecovery])
         // Of three one more has to fail before that.
         let three = cluster(of: 3, and: absent)
-        #expect(!isLost(three.known, three.ended(0)))
+        #expect(!ClusterView(three.known, three.ended(0)).hasLostQuorum)
         let two = leaderless(three.lost(1))
         #expect(plan(two).steps == [.beginRecovery])
     }
 
     @Test func `rule 5: nobody goes on without a voter that may know more unless a user agrees`() {
         let seen = leaderless(cluster(of: 3, and: started).lost(1).lost(2))
-        #expect(plan(seen).blockedBy == "QuorumLost" && plan(seen).steps.isEmpty)
+        #expect(plan(seen).blockedBy == .quorumLost && plan(seen).steps.isEmpty)
         let agreed = seen.with { record in
             let name = "etcd-operator.dev/recover-cluster"
             record.accepted.metadata.annotations[name] = record.clusterID
@@ -89,7 +89,7 @@ import Testing
 
     @Test func `where nobody leads without somebody else's voter a user decides`() {
         let seen = leaderless(cluster(of: 1, and: started))
-        #expect(plan(seen).blockedBy == "QuorumLost")
+        #expect(plan(seen).blockedBy == .quorumLost)
         let agreed = seen.with { record in
             let name = "etcd-operator.dev/recover-cluster"
             record.accepted.metadata.annotations[name] = record.clusterID
@@ -98,7 +98,7 @@ import Testing
         // It answers, so the others will find a leader.
         var reached = seen
         reached.strangerProbes = ["f8": Probe(.serving)]
-        #expect(plan(reached).blockedBy != "QuorumLost")
+        #expect(plan(reached).blockedBy != .quorumLost)
     }
 
     @Test func `a restore waits until nobody would go on with the old cluster`() {
@@ -106,7 +106,7 @@ import Testing
         var restore = ClusterSpec.Restore()
         (restore.id, restore.file) = ("r1", "/b.db")
         seen.spec.restore = restore
-        let note = plan(seen).notes.first { $0.reason == "RestoreFailed" }
+        let note = plan(seen).notes.first { $0.reason == .restoreFailed }
         #expect(note?.message.contains("etcdctl member remove f8") == true)
     }
 }

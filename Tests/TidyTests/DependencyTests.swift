@@ -16,6 +16,17 @@ import Testing
         #expect(Set(actual.keys) == Set(allowed.keys))
     }
 
+    /// SwiftPM lets a target import any module that happens to be built before it.
+    @Test func `the controller uses no disk, system call or process ID`() throws {
+        let banned = ["Storage", "Glibc", "Machine"]
+        for file in try SourceTree.files(in: "Sources/Controller", endingIn: ".swift") {
+            #expect(file.imports.filter(banned.contains).isEmpty, "\(file.path)")
+            for (number, line) in file.lines.enumerated() where line.contains("processID") {
+                Issue.record("\(file.path):\(number + 1): \(line)")
+            }
+        }
+    }
+
     @Test func `no target is a drawer for odds and ends`() throws {
         let drawers = ["Core", "Common", "Utils", "Helpers", "Manager", "Util", "Shared", "Misc"]
         for target in try manifest().keys {

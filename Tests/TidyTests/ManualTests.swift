@@ -31,7 +31,10 @@ import Testing
             "Unauthenticated",
             "Unavailable", "Unknown", "Unreadable",
         ]
-        let files = try ["Planning", "Operator"].flatMap {
+        let targets = [
+            "Planning", "Controller", "MemberClient", "Machine", "BackupJobs", "Operator",
+        ]
+        let files = try targets.flatMap {
             try SourceTree.files(in: "Sources/\($0)", endingIn: ".swift")
         }
         for file in files where !file.path.hasSuffix("Step+Kind.swift") {

@@ -259,6 +259,8 @@ package struct PlanStatus: Hashable, Sendable, Codable {
     package var reason: String
     package var waitingFor: String?
     package var blockedBy: String?
+    /// Backup jobs that are due; nil if none is.
+    package var jobs: [String]?
 
     package init(
         next: String? = nil,

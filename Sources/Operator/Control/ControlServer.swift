@@ -1,6 +1,8 @@
 import CLinux
 import ClusterAPI
+import Controller
 import Logging
+import Machine
 import NIOCore
 import NIOPosix
 import Storage

@@ -1,4 +1,5 @@
 package import ClusterAPI
+package import Controller
 
 /// What a running operator holds in memory and its state directory may lack.
 package struct OperatorReport: Hashable, Sendable, Codable {
@@ -39,24 +40,4 @@ package struct WatchedSpecs: Hashable, Sendable, Codable {
     }
 
     package func declares(_ name: ClusterName) -> Bool { declared.contains(name.description) }
-}
-
-/// A cluster's latest status, which could not be written to `status.json`.
-package struct UnsavedStatus: Hashable, Sendable, Codable {
-    /// `namespace/name`.
-    package let cluster: String
-    /// Always `Degraded`, so that alerts fire on the failing disk.
-    package let status: ClusterStatus
-    package let failure: String
-
-    init(of cluster: ClusterName, _ status: ClusterStatus, failure: String) {
-        var marked = status
-        if status.condition(.degraded)?.status != .true {
-            let time = status.updated
-            marked.set(.degraded, .true, reason: "StatusNotSaved", message: failure, at: time)
-        }
-        self.cluster = cluster.description
-        self.status = marked
-        self.failure = failure
-    }
 }

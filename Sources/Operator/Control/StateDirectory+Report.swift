@@ -1,4 +1,5 @@
 package import ClusterAPI
+package import Machine
 import NIOCore
 import NIOPosix
 

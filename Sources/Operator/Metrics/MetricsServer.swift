@@ -1,4 +1,6 @@
+import Controller
 import Logging
+import Machine
 import NIOCore
 import NIOHTTP1
 import NIOPosix

@@ -1,4 +1,7 @@
+import BackupJobs
 package import ClusterAPI
+import Controller
+import Machine
 import Storage
 
 /// Only warnings, because a spec may be meant for another machine than the one that checks it.

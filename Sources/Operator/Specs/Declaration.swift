@@ -1,4 +1,5 @@
 package import ClusterAPI
+import Machine
 package import Planning
 
 /// What a file says of one cluster.

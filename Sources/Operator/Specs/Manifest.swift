@@ -1,4 +1,5 @@
 package import ClusterAPI
+package import Controller
 import YAML
 
 /// The kind and name of a cluster or a backup request.

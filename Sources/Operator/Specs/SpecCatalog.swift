@@ -1,4 +1,5 @@
 package import ClusterAPI
+import Machine
 package import Planning
 
 /// What is declared now, from all that was read until now. Pure: files and time come in.

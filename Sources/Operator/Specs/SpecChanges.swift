@@ -1,5 +1,7 @@
 package import ClusterAPI
+package import Controller
 import Glibc
+package import Machine
 import Planning
 import Storage
 import YAML

@@ -1,4 +1,6 @@
 package import ClusterAPI
+package import Controller
+import Machine
 package import Planning
 import YAML
 

@@ -1,5 +1,7 @@
 import Checksum
 package import ClusterAPI
+package import Controller
+package import Machine
 import Storage
 
 /// A spec file that the operator has not accepted. A file with several clusters has one rejection

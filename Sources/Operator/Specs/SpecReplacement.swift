@@ -1,4 +1,6 @@
+package import Controller
 import Glibc
+import Machine
 import Storage
 
 /// The replacement of a user's file by a new text, in one step: whoever reads it finds the old text

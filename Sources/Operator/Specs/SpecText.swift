@@ -1,3 +1,4 @@
+import Controller
 import YAML
 
 /// A spec file split into documents, so that editing one leaves the others' bytes unchanged.

@@ -1,5 +1,7 @@
 import ClusterAPI
+package import Controller
 import Glibc
+package import Machine
 import Planning
 package import Storage
 import Synchronization
@@ -131,10 +133,4 @@ package final class SpecWatcher: Sendable {
 
 extension FileStatus {
     var identity: FileIdentity { FileIdentity(device: device, inode: inode) }
-}
-
-extension String {
-    var lastComponent: String {
-        split(separator: "/").last.map(String.init) ?? self
-    }
 }

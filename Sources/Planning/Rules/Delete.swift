@@ -1,65 +1,47 @@
 import ClusterAPI
 
-/// Deletion, and what a vanished spec means (safety rule 10): by default nothing.
-func delete(_ seen: Observation, _ findings: inout Findings) -> Plan? {
-    guard case .read(let record) = seen.record else { return nil }
-    if record.desired == .deleted {
-        guard seen.missing == nil else { return remove(record, seen) }
-        // Nothing was moved yet, and what is declared would begin anew, empty.
-        return .act(
-            [.latch(record.desiredBefore ?? .up)],
-            because: "a spec file declares the cluster again",
-            .recovering
-        )
-    }
-    guard let missing = seen.missing, seen.spec.deletionPolicy == .delete else { return nil }
-    guard !record.isAdopting else {
+extension ClusterView {
+    /// A missing spec deletes nothing by default (safety rule 10, no implicit deletion).
+    func delete(_ findings: inout Findings) -> [Proposal] {
+        if record.desired == .deleted { return [completeDeletion()] }
+        guard let missing = seen.missing, spec.deletionPolicy == .delete else { return [] }
+        if let blocker = deletionBlocker(missing) {
+            findings.note(.unmet, .deletionHeld, blocker)
+            return []
+        }
+        guard missing.lasting >= .seconds(600) else {
+            let message =
+                "the spec file is missing; the cluster will be deleted 10 minutes after it "
+                + "disappeared"
+            findings.note(.unmet, .deletionPending, message)
+            return []
+        }
         let why =
-            "cannot delete the cluster during adoption: the remaining original members would lose "
-            + "quorum"
-        findings.note(.unmet, "DeletionHeld", why)
-        return nil
-    }
-    let delay: Duration = .seconds(600)
-    guard missing.sourceReadable else {
-        findings.note(
-            .unmet,
-            "DeletionHeld",
-            "not deleting the cluster: the location of its spec file cannot be read"
-        )
-        return nil
-    }
-    guard missing.vanishedTogether <= 1 else {
-        findings.note(
-            .unmet,
-            "DeletionHeld",
-            "not deleting the cluster: \(missing.vanishedTogether) spec files disappeared at the "
-                + "same time, which may be an accident"
-        )
-        return nil
-    }
-    guard missing.lasting >= delay else {
-        findings.note(
-            .unmet,
-            "DeletionPending",
-            "the spec file is missing; the cluster will be deleted 10 minutes after it disappeared"
-        )
-        return nil
-    }
-    return .act(
-        [.latch(.deleted)],
-        because:
             "the spec file disappeared \(missing.lasting.components.seconds)s ago and "
-            + "spec.deletionPolicy is Delete",
-        .deleting
-    )
-}
-
-private func remove(_ record: ClusterRecord, _ seen: Observation) -> Plan {
-    if let stop = nextStop(record, seen) {
-        return .act([stop], because: "the cluster is being deleted", .deleting)
+            + "spec.deletionPolicy is Delete"
+        return [.act(.latch(.deleted), because: why, .deleting)]
     }
-    // A foreign process may hold the files open: nothing is moved from under it (safety rule 12).
-    if let held = heldData(seen) { return .refuse("ForeignProcess", because: held, .deleting) }
-    return .act([.discard], because: "the cluster is being deleted", .deleting)
+
+    private func deletionBlocker(_ missing: SpecMissing) -> String? {
+        if record.isAdopting {
+            return "cannot delete the cluster during adoption: the remaining original members "
+                + "would lose quorum"
+        }
+        if !missing.sourceReadable {
+            return "not deleting the cluster: the location of its spec file cannot be read"
+        }
+        guard missing.vanishedTogether > 1 else { return nil }
+        return "not deleting the cluster: \(missing.vanishedTogether) spec files disappeared at "
+            + "the same time, which may be an accident"
+    }
+
+    private func completeDeletion() -> Proposal {
+        guard seen.missing != nil else {
+            // Nothing has been moved yet, and the declared cluster would be recreated empty.
+            let why = "a spec file declares the cluster again"
+            return .act(.latch(record.desiredBefore ?? .up), because: why)
+        }
+        let why = "the cluster is being deleted"
+        return stopAll(because: why, .deleting) ?? .act(.discard, because: why, .deleting)
+    }
 }

@@ -1,96 +1,85 @@
 import ClusterAPI
 
-/// Whose files and processes these are. A member with something foreign is blocked; a cluster in
-/// which a quorum answers with a foreign cluster id is.
-func identify(_ seen: Observation, _ findings: inout Findings) -> Plan? {
-    guard case .read(let record) = seen.record else { return nil }
-    var foreign: [String] = []
-    for member in seen.members {
-        if case .foreign(let why) = member.directory {
-            findings.block(member.name, "ForeignData", "\(member.name): \(why)")
+extension ClusterView {
+    /// Blocks members whose files, process or identity are not their own, and the whole cluster if
+    /// a majority reports another cluster ID.
+    func identify(_ findings: inout Findings) -> [Proposal] {
+        var foreign: [MemberView] = []
+        for member in members {
+            let name = member.name
+            checkDirectory(of: member, &findings)
+            if case .foreign(let why) = member.observed.process {
+                findings.block(name, .foreignProcess, "\(name): \(why)")
+            }
+            if let reported = member.probe.clusterID, reported != record.clusterID {
+                foreign.append(member)
+                let message = "\(name) reports cluster ID \(reported), expected \(record.clusterID)"
+                findings.block(name, .foreignCluster, message)
+            }
         }
-        if case .misplaced(let owner) = member.directory {
-            let why = "the directory at \(member.name)'s path belongs to \(owner)"
-            findings.block(member.name, "ForeignData", why)
+        for member in members {
+            guard let id = member.id, let reported = member.probe.memberID, reported != id else {
+                continue
+            }
+            let message = "\(member.name) reports member ID \(reported), expected \(id)"
+            findings.block(member.name, .foreignMember, message)
         }
-        if case .unknown(let why) = member.directory, member.isRunning {
-            let message = "\(member.name) is running but could not be restarted if it exits: \(why)"
-            findings.note(.degraded, "DirectoryUnknown", message, member: member.name)
-        } else if case .unknown(let why) = member.directory {
-            findings.block(member.name, "DirectoryUnknown", "\(member.name): \(why)")
+        if record.phase == .bootstrapped {
+            findRemovedMembers(&findings)
+            noteUnmanagedMembers(&findings)
         }
-        if case .foreign(let why) = member.process {
-            findings.block(member.name, "ForeignProcess", "\(member.name): \(why)")
-        }
-        if let clusterID = member.probe.clusterID, clusterID != record.clusterID {
-            foreign.append(member.name)
+        guard VoterSet.isMajority(foreign.count, of: members.count) else { return [] }
+        let why = "the cluster ID reported by \(foreign.names) does not match the cluster record"
+        return [.refuse(.foreignCluster, because: why)]
+    }
+
+    private func checkDirectory(of member: MemberView, _ findings: inout Findings) {
+        let name = member.name
+        switch member.directory {
+        case .foreign(let why): findings.block(name, .foreignData, "\(name): \(why)")
+        case .misplaced(let owner):
             findings.block(
+                name,
+                .foreignData,
+                "the directory at \(name)'s path belongs to \(owner)"
+            )
+        case .unknown(let why) where member.isRunning:
+            let message = "\(name) is running but could not be restarted if it exits: \(why)"
+            findings.note(.degraded, .directoryUnknown, message, member: name)
+        case .unknown(let why): findings.block(name, .directoryUnknown, "\(name): \(why)")
+        case .intact, .empty, .damaged, .gone, .aside: return
+        }
+    }
+
+    /// A member that a user removed must not be started again: its peers would reject it.
+    private func findRemovedMembers(_ findings: inout Findings) {
+        guard let list else { return }
+        for member in staying {
+            guard let id = member.id, list.entry(id) == nil else { continue }
+            findings.remove(
                 member.name,
-                "ForeignCluster",
-                "\(member.name) reports cluster ID \(clusterID), expected \(record.clusterID)"
+                "\(member.name) (\(id)) is not in the cluster's member list: it was removed "
+                    + "outside the operator"
             )
         }
     }
-    for (member, observed) in zip(record.members, seen.members) {
-        guard let id = member.id, let answered = observed.probe.memberID, answered != id else {
-            continue
-        }
-        findings.block(
-            member.name,
-            "ForeignMember",
-            "\(member.name) reports member ID \(answered), expected \(id)"
-        )
-    }
-    compareWithMemberList(record, seen, &findings)
-    noteStrangers(record, seen, &findings)
-    guard foreign.count > record.members.count / 2 else { return nil }
-    return .refuse(
-        "ForeignCluster",
-        because: "the cluster ID reported by \(foreign.joined(separator: ", ")) does not match the "
-            + "cluster record"
-    )
-}
 
-/// A member that somebody removed from the cluster must not be started again: its peers would
-/// turn it away, and the list is the truth.
-private func compareWithMemberList(
-    _ record: ClusterRecord,
-    _ seen: Observation,
-    _ findings: inout Findings
-) {
-    guard let list = seen.memberList, list.clusterID == record.clusterID,
-        record.phase == .bootstrapped
-    else { return }
-    for member in record.members where member.departure == nil {
-        guard let id = member.id, list.entry(id) == nil else { continue }
-        findings.remove(
-            member.name,
-            "\(member.name) (\(id)) is not in the cluster's member list: it was removed outside "
-                + "the operator"
-        )
-    }
-}
-
-/// Members that the operator does not run are left to whoever has added them. Where nobody leads,
-/// one that never started may be the reason.
-private func noteStrangers(
-    _ record: ClusterRecord,
-    _ seen: Observation,
-    _ findings: inout Findings
-) {
-    guard let list = seen.memberList ?? seen.leaderlessList, list.clusterID == record.clusterID,
-        record.phase == .bootstrapped
-    else { return }
-    for entry in record.unknown(on: list) {
-        let who = ([entry.id, entry.name].filter { !$0.isEmpty }).joined(separator: " ")
-        var message = "the cluster has unmanaged member \(who)"
-        if seen.memberList == nil, !entry.isLearner, entry.name.isEmpty {
-            let place = entry.peerURLs.joined(separator: ", ")
-            message +=
-                ", which never started, and no leader can be elected without its vote: start it at "
-                + "\(place), or it counts as lost \(seen.spec.healing.replaceAfter.text) after it "
-                + "was added"
+    private func noteUnmanagedMembers(_ findings: inout Findings) {
+        guard let known = list ?? seen.leaderlessList, known.clusterID == record.clusterID else {
+            return
         }
-        findings.note(.degraded, "UnknownMember", message)
+        for entry in record.unknown(on: known) {
+            var message = "the cluster has unmanaged member \(entry.id)"
+            if !entry.name.isEmpty {
+                message += " \(entry.name)"
+            } else if list == nil, !entry.isLearner {
+                let urls = entry.peerURLs.joined(separator: ", ")
+                message +=
+                    ", which never started, and no leader can be elected without its vote: start "
+                    + "it at \(urls), or it counts as lost \(spec.healing.replaceAfter.text) after "
+                    + "it was added"
+            }
+            findings.note(.degraded, .unknownMember, message)
+        }
     }
 }

@@ -1,36 +1,31 @@
 import ClusterAPI
 
-/// What is done for a cluster that is well: its members give back what they do not use when the
-/// schedule says so, and their data is compared now and then.
-func maintain(_ seen: Observation, _ findings: inout Findings) -> Plan? {
-    guard case .read(let record) = seen.record, record.phase == .bootstrapped,
-        let electorate = Electorate(seen), electorate.isWhole, seen.alarms.isEmpty,
-        record.members.allSatisfy(\.isVoter)
-    else { return nil }
-    let (due, lack) = seen.thoseWithRoom(
-        among: record.members.filter { seen.defragmentDue.contains($0.name) }
-    )
-    if let lack { findings.note(.degraded, "DiskPressure", lack) }
-    if var plan = defragment(due, electorate, record, seen, "scheduled defragmentation is due") {
-        plan.phase = .running
-        return plan
+extension ClusterView {
+    /// Scheduled defragmentation and hash checks, for a cluster with nothing wrong.
+    func maintain(_ findings: inout Findings) -> [Proposal] {
+        guard voters.isFullyHealthy, seen.alarms.isEmpty, members.allSatisfy(\.record.isVoter)
+        else { return [] }
+        let due = members.filter { seen.defragmentDue.contains($0.name) }
+        let (able, shortage) = membersWithSpaceToDefragment(due)
+        if let shortage { findings.note(.degraded, .diskPressure, shortage) }
+        if let next = defragment(able, because: "scheduled defragmentation is due") {
+            return [next.during(.running)]
+        }
+        let interval = spec.maintenance.hashCheck
+        guard voters.count > 1, interval > .zero else { return [] }
+        // Files can be damaged while a member is down, and it would serve them unchecked.
+        let started = members.first { $0.observed.startedAt.map { $0 > seen.comparedAt } ?? false }
+        if let started {
+            let why = "\(started.name) has started since the last hash check"
+            return [.act(.compareHashes, because: why, .running)]
+        }
+        guard elapsed(since: seen.comparedAt) >= interval else { return [] }
+        return [.act(.compareHashes, because: "the periodic hash check is due", .running)]
     }
-    let interval = seen.spec.maintenance.hashCheck
-    guard electorate.voters.count > 1, interval > .zero else { return nil }
-    // Files can be damaged while a member is down, and it would serve them until the next check.
-    let started = seen.members.first { member in
-        if case .running(_, let since) = member.process { since > seen.comparedAt } else { false }
-    }
-    if let started {
-        let why = "\(started.name) has started since the last hash check"
-        return .act([.compareHashes], because: why, .running)
-    }
-    guard seen.now.monotonic - seen.comparedAt >= interval else { return nil }
-    return .act([.compareHashes], because: "the periodic hash check is due", .running)
 }
 
 extension ClusterSpec.Defragment {
-    /// Whether rewriting this member's database pays.
+    /// Whether defragmenting this member would free enough space to be worth it.
     package func pays(_ probe: Probe) -> Bool {
         guard let size = probe.dbSize, let used = probe.dbSizeInUse, size > 0 else { return false }
         let free = size - used

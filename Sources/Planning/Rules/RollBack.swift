@@ -1,127 +1,105 @@
 import ClusterAPI
 
-/// A member that does not come up with a new launch gets its last good one back, and nobody else
-/// gets the new one (safety rule 15); but something newer still may be rolled out by then. It is
-/// asked before `restart`, which would try again for ever.
-func rollBack(_ seen: Observation, _ findings: inout Findings) -> Plan? {
-    guard case .read(let record) = seen.record, record.rollout != nil else { return nil }
-    for member in record.members where member.next != nil || member.lastGood != nil {
-        guard let observed = seen.member(member.name), findings.blocked[member.name] == nil else {
-            continue
-        }
-        if member.next != nil, member.next == member.lastGood {
-            // Its way back has begun, and it may have come up meanwhile.
-            guard observed.isRunning, !observed.defiesItsEnd(at: seen.now),
-                observed.isStopping || seen.mayRestart(member)
-                    || observed.keepsSmallClusterDown(seen)
-            else { continue }
-            return .act(
-                [.rollBack(member: member.name, why: record.rollout?.halted ?? "")],
-                because: "the rollback of \(member.name) is in progress",
-                .recovering
-            )
-        }
-        // It runs as it did before, and `unhang` sees to it.
-        if member.next != nil, observed.isRunning { continue }
-        if observed.hasServed, observed.isRunning, record.hasOutgrown(member) { continue }
-        guard let why = observed.failureToComeUp(seen) else { continue }
-        return .act(
-            [.rollBack(member: member.name, why: "\(member.name) \(why)")],
-            because: "\(member.name) \(why)",
-            .recovering
-        )
+extension ClusterView {
+    /// A member that fails with a new configuration gets its previous one back, and the rollout
+    /// halts (safety rule 15, classified exits). This precedes restarts, which would retry forever.
+    func rollBack(_ findings: Findings) -> [Proposal] {
+        guard record.rollout != nil else { return [] }
+        let rollbacks = members.filter { findings.blocked[$0.name] == nil }.compactMap(rollBack)
+        return rollbacks + (record.phase == .bootstrapped ? haltForFailedLearner() : [])
     }
-    return record.phase == .bootstrapped ? haltAtJoiner(record, seen) : nil
-}
 
-/// Who joins with what is rolled out and does not come up is given up, and the roll-out halts.
-///
-/// - Parameter isLate: It has had all the time that there is, so one failure is enough.
-func haltAtJoiner(
-    _ record: ClusterRecord,
-    _ seen: Observation,
-    isLate: Bool = false
-) -> Plan? {
-    guard let rollout = record.rollout, rollout.halted == nil, seen.surges(record) else {
-        return nil
-    }
-    // One that failed with what was rolled out before says nothing about this.
-    for member in record.staying where !member.isVoter && !record.isLaunchedOtherwise(member) {
-        // Nor does one on an old disk or address, unless it has said that its flags are at fault.
-        guard let observed = seen.member(member.name),
-            !record.isOutdated(member) || observed.hasRefusedItsLaunch,
-            let why = observed.failureToComeUp(seen, joins: true, isLate: isLate)
-        else { continue }
-        return .act(
-            [.haltRollout(why: "new member \(member.name) \(why)")],
-            because: "\(member.name) \(why)",
-            .recovering
-        )
-    }
-    return nil
-}
-
-extension ClusterRecord {
-    /// Nobody else runs the real etcd any more that the member had before: the cluster's version
-    /// may have gone up with the last of them, and then that one is turned away (safety rule 21).
-    fileprivate func hasOutgrown(_ member: Member) -> Bool {
-        guard let old = member.lastGood, !old.isEmbedded, old.sha256 != member.launch?.sha256 else {
-            return false
-        }
-        return !voters.contains { $0.name != member.name && $0.launch?.sha256 == old.sha256 }
-    }
-}
-
-extension MemberObservation {
-    /// How the member shows that it cannot run as it is launched; nil while it may.
-    fileprivate func failureToComeUp(
-        _ seen: Observation,
-        joins: Bool = false,
-        isLate: Bool = false
-    ) -> String? {
-        if isRunning, !isLate || !hasRefusedItsLaunch {
-            // Who joins may take long to get all data, and `learn` has an eye on it. Others hang
-            // for many reasons, and `unhang` starts them once more: only then is it the launch.
-            let failsAlone = wasRestartedInVain && Electorate(seen)?.hasQuorum == true
-            guard !joins, hangs(in: seen), failsAlone || keepsSmallClusterDown(seen) else {
+    private func rollBack(_ member: MemberView) -> Proposal? {
+        let name = member.name
+        switch member.update {
+        case .current: return nil
+        case .rollingBack:
+            guard member.isStoppable else { return nil }
+            let step = Step.rollBack(member: name, why: record.rollout?.halted ?? "")
+            return .act(step, because: "the rollback of \(name) is in progress")
+        // It still runs its old configuration.
+        case .pending where member.isRunning: return nil
+        case .pending, .probation:
+            if member.observed.hasServed, member.isRunning, cannotDowngrade(member) { return nil }
+            guard let failure = member.isRunning ? hang(of: member) : crashLoop(of: member) else {
                 return nil
             }
-            return "has been unhealthy for \(seen.seconds(since: failingSince)) with the new "
-                + "configuration"
+            let why = "\(name) \(failure)"
+            return .act(.rollBack(member: name, why: why), because: why)
         }
-        // The first of the streak was ended on purpose, or is the first of all.
-        guard let exit = exits.last,
-            let enough = exit.cause.failuresThatBlameTheLaunch(joins: joins),
-            exits.streak > (isLate ? 0 : enough)
+    }
+
+    /// Halts a surge whose new member fails with the rollout's configuration.
+    ///
+    /// - Parameter timedOut: The learner's time is up, so one failure is enough.
+    func haltForFailedLearner(timedOut: Bool = false) -> [Proposal] {
+        guard let rollout = record.rollout, rollout.halted == nil, isSurging else { return [] }
+        for member in members where member.isJoining && !record.isLaunchedOtherwise(member.record) {
+            let isRejected = member.hasRejectedConfiguration
+            // On an old disk or address, only rejected flags implicate the rollout.
+            guard !isOutdated(member) || isRejected, !member.isRunning || timedOut && isRejected,
+                let failure = crashLoop(of: member, isJoining: true, timedOut: timedOut)
+            else { continue }
+            let why = "\(member.name) \(failure)"
+            return [.act(.haltRollout(why: "new member \(why)"), because: why)]
+        }
+        return []
+    }
+
+    /// No other voter runs the member's previous etcd, so the cluster version may have been raised
+    /// and that binary would be rejected (safety rule 21, version order).
+    private func cannotDowngrade(_ member: MemberView) -> Bool {
+        guard let old = member.record.lastGood, !old.isEmbedded,
+            old.sha256 != member.record.launch?.sha256
+        else { return false }
+        return !members.contains { other in
+            other.votes && other.name != member.name && other.record.launch?.sha256 == old.sha256
+        }
+    }
+
+    /// Members hang for many reasons, so the configuration is blamed only after a restart.
+    private func hang(of member: MemberView) -> String? {
+        let failsAlone = member.observed.wasRestartedInVain && voters.hasQuorum
+        guard member.health == .unresponsive, failsAlone || keepsSmallClusterDown(member) else {
+            return nil
+        }
+        let duration = seconds(since: member.observed.failingSince)
+        return "has been unhealthy for \(duration) with the new configuration"
+    }
+
+    private func crashLoop(
+        of member: MemberView,
+        isJoining: Bool = false,
+        timedOut: Bool = false
+    ) -> String? {
+        let exits = member.observed.exits
+        // The streak includes the planned stop before the update.
+        guard let cause = exits.last?.cause, let limit = cause.failureLimit(isJoining: isJoining),
+            exits.streak > (timedOut ? 0 : limit)
         else { return nil }
-        return "failed with the new configuration: it \(exit.cause)"
+        return "failed with the new configuration: it \(cause)"
     }
+}
 
-    /// One or two members have no quorum to vouch for the operator's probes, so other evidence is
-    /// needed: the member is reachable and stays silent, or both members report no leader.
-    fileprivate func keepsSmallClusterDown(_ seen: Observation) -> Bool {
-        guard seen.members.count < 3, seen.serving.isEmpty, hangs(in: seen) else { return false }
-        return silentSince != nil || seen.members.count { $0.probe.verdict == .noLeader } == 2
-    }
-
-    /// It did when it ran last, and has not served since: it runs now only to do so once more.
-    fileprivate var hasRefusedItsLaunch: Bool {
-        switch exits.last?.cause {
-        case .configuration, .binaryMissing: !hasServed
+extension MemberView {
+    /// Its last run ended for that reason, and it has not served since.
+    fileprivate var hasRejectedConfiguration: Bool {
+        switch observed.exits.last?.cause {
+        case .configuration, .binaryMissing: !observed.hasServed
         default: false
         }
     }
 }
 
 extension ExitCause {
-    /// Failed runs in a row which show that the command line is at fault; nil where it is not.
+    /// How many such exits in a row implicate the configuration; nil if they never do.
     ///
-    /// - Parameter joins: Who joins also fails while those that it asks do not know of it yet.
-    fileprivate func failuresThatBlameTheLaunch(joins: Bool) -> Int? {
+    /// - Parameter isJoining: A new member also fails until its peers know of it.
+    fileprivate func failureLimit(isJoining: Bool) -> Int? {
         switch self {
         case .failed(code: ..<0, _): nil
         case .configuration, .binaryMissing: 2
-        case .refused, .failed, .outOfMemory: joins ? 6 : 2
+        case .refused, .failed, .outOfMemory: isJoining ? 6 : 2
         case .clean, .signal, .unseen: 6
         case .stopped, .portInUse, .dataLocked, .noSpace, .corruption, .diskFailure: nil
         }

@@ -126,7 +126,7 @@ package enum Fault: String, CaseIterable, Sendable {
         }
     }
 
-    var position: Int {
+    package var position: Int {
         Fault.allCases.firstIndex(of: self) ?? 0
     }
 }

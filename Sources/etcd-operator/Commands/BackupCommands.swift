@@ -1,6 +1,8 @@
 import ArgumentParser
 import Backup
+import BackupJobs
 import ClusterAPI
+import Machine
 import Operator
 import Planning
 import Storage

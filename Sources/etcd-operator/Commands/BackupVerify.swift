@@ -1,8 +1,9 @@
 import ArgumentParser
 import Backup
+import BackupJobs
 import ClusterAPI
+import Controller
 import Foundation
-import Operator
 import Planning
 
 struct BackupVerify: AsyncParsableCommand {

@@ -1,5 +1,7 @@
 import ArgumentParser
+import BackupJobs
 import ClusterAPI
+import Machine
 import Operator
 import Planning
 

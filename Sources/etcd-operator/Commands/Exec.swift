@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Glibc
-import Operator
+import Machine
 
 struct Exec: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
+import Machine
 
 struct Get: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 
 struct Journal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

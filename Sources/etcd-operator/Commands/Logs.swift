@@ -1,6 +1,6 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
+import Machine
 
 struct Logs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

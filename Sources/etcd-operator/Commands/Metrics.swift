@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Machine
 import Operator
 
 struct Metrics: ParsableCommand {

@@ -1,8 +1,9 @@
 import ArgumentParser
 import Backup
+import BackupJobs
 import ClusterAPI
 import Foundation
-import Operator
+import Machine
 import Storage
 import Synchronization
 

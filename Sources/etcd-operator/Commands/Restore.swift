@@ -1,7 +1,9 @@
 import ArgumentParser
 import Backup
+import BackupJobs
 import ClusterAPI
 import Glibc
+import Machine
 import Operator
 import Planning
 import Storage

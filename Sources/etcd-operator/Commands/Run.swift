@@ -1,6 +1,7 @@
 import ArgumentParser
 import Glibc
 import Logging
+import Machine
 import Operator
 
 struct Run: AsyncParsableCommand {

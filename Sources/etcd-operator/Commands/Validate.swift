@@ -1,5 +1,7 @@
 import ArgumentParser
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 import Planning
 

@@ -1,5 +1,8 @@
 import Backup
+import BackupJobs
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 
 /// A stored backup as `get backups` prints it: the columns of `backup list`, and its cluster.

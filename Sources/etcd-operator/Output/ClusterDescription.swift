@@ -201,6 +201,7 @@ extension PlanStatus {
         var lines = layout.pair("Next", next ?? "none") + layout.pair("Reason", reason)
         if let waitingFor { lines += layout.pair("Waiting for", waitingFor) }
         if let blockedBy { lines += layout.pair("Blocked by", blockedBy) }
+        if let jobs { lines += layout.pair("Backup jobs", jobs.joined(separator: "; ")) }
         return lines
     }
 }

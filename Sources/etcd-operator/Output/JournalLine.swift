@@ -1,5 +1,5 @@
 import ClusterAPI
-import Operator
+import Controller
 
 /// One change of a cluster, as `journal` prints it.
 struct JournalLine: Printable {

@@ -1,5 +1,6 @@
 import ClusterAPI
-import Operator
+import Controller
+import Machine
 
 /// The logs of some members as one: by time where the lines say it, each line of several members
 /// with the member's name before it.

@@ -1,4 +1,6 @@
 import ClusterAPI
+import Controller
+import Machine
 import Operator
 
 /// A member as `get members` prints it. It has the labels of its cluster.

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Operator
+import Controller
 
 /// Shows a report on a terminal, with its last lines renewed in place, or as plain lines elsewhere.
 struct RunDisplay {

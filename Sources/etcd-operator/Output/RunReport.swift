@@ -1,5 +1,5 @@
 import ClusterAPI
-import Operator
+import Controller
 import Planning
 
 /// What `run` tells of an operator at work: lines that stay, and a few that are renewed in place.

@@ -1,6 +1,6 @@
 import ClusterAPI
 import Glibc
-import Operator
+import Machine
 import Synchronization
 
 /// Where output goes, and whether a person watches it.

@@ -1,0 +1,399 @@
+package import Backup
+package import ClusterAPI
+package import Controller
+package import Machine
+package import Planning
+import Storage
+
+/// What is kept of a cluster's backups on this machine, `backup/` in its directory:
+///
+///     lock          held by whoever takes or removes backups
+///     state.json    BackupMemory; may be lost without harm
+///     progress      what is being done, as one line
+///     *.log         what the operator's last jobs had to say
+///     spool/        a backup on its way to the store, with its manifest in backup.json
+///     log/          the delta log on its way (`LogDirectory`)
+///     safety/       what restores replaced, until the store has it
+///     drill/        restores that are made only to see whether there could be one (`DrillJob`)
+package struct BackupDirectory: Sendable {
+    package let path: String
+    let disk: any Disk
+
+    init(cluster: ClusterDirectory) {
+        path = cluster.path + "/backup"
+        disk = cluster.disk
+    }
+
+    var spool: String { path + "/spool" }
+
+    /// A memory that cannot be read is none: the store knows everything.
+    func memory() -> BackupMemory {
+        (try? StateFile.load(BackupMemory.self, at: path + "/state.json", on: disk))
+            ?? BackupMemory()
+    }
+
+    /// The snapshot of what a restore replaced, until the store has it.
+    func safetyPath(of restore: String) -> String { "\(path)/safety/\(restore).db" }
+
+    /// There is something of a restore's that is not in the store yet.
+    var hasUnsaved: Bool {
+        let names = try? disk.list(path + "/safety")
+        return names?.contains { $0.hasSuffix(".json") } ?? false
+    }
+
+    /// The newest, for people.
+    package var last: String? {
+        memory().backups.last.map { "\($0.name), at revision \($0.revision)" }
+    }
+
+    /// Why old backups or delta segments could not be removed after the last backup.
+    package var pruneWarning: String? { memory().pruneWarning }
+
+    /// Problems in the backup store that did not stop the last backup.
+    package var warnings: [String] {
+        let memory = memory()
+        let problems = memory.problems.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }
+        return problems + memory.warnings
+    }
+
+    func save(_ memory: BackupMemory) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            try disk.createDirectory(path)
+            try disk.replace(path + "/state.json", with: StateFile.encode(memory))
+        }
+    }
+
+    /// Stops reporting a backup that the store has lost. False: it was not reported.
+    ///
+    /// - Parameter isDiscarded: What was left of it was removed just now.
+    package func forget(
+        _ backup: String,
+        isDiscarded: Bool = false
+    ) throws(OperatorError) -> Bool {
+        // Whoever takes a backup has the lock for hours, and most names have nothing to do with it.
+        let isMissed = self.memory().lost?.contains { $0.name == backup } ?? false
+        guard isMissed || isDiscarded else { return false }
+        let lock = try lock()
+        defer { lock.release() }
+        var memory = memory()
+        if isDiscarded { memory.backups.removeAll { $0.name == backup } }
+        memory.lost?.removeAll { $0.name == backup }
+        memory.problems[backup] = nil
+        try save(memory)
+        return true
+    }
+
+    private var place: WorkPlace { WorkPlace(path: path, disk: disk) }
+
+    /// Keeps two from writing to the store at once.
+    func lock() throws(OperatorError) -> any DiskLock {
+        try checkOwner(of: path.parent, on: disk)
+        return try place.hold(
+            "another backup is in progress\(underWay().map { " (\($0))" } ?? "")"
+        )
+    }
+
+    /// Has a status say how far the delta log is by now: who writes that does so more often than
+    /// the operator looks.
+    func renewLog(in status: inout ClusterStatus?) {
+        guard var log = status?.backup?.log, let seen = LogDirectory(of: self).observation(),
+            seen.incarnation == status?.incarnation
+        else { return }
+        // After a gap it begins anew, and nobody may read the old beginning with the new end.
+        log.first = max(log.first, seen.first)
+        log.revision = seen.revision
+        log.time = seen.time
+        status?.backup?.log = log
+        status?.backup?.recoverable?.extend(with: log)
+    }
+
+    /// What is being done; nil when nobody does anything.
+    func underWay() -> String? { place.underWay() }
+
+    func tell(_ progress: String) { place.tell(progress) }
+}
+
+/// What the last look at the store has found, and how the last try went.
+struct BackupMemory: Hashable, Codable {
+    var store = ""
+    var fence: Fence?
+    /// Without their declarations; oldest first.
+    var backups: [Backup] = []
+    /// Those that an `EtcdBackup` asked for, by its name. A backup that is let go stays taken.
+    var requested: [String: BackupObservation.Summary]?
+    /// Those that the store has lost, until somebody deletes them by their names.
+    var lost: [Backup]?
+    var problems: [String: String] = [:]
+    var tried: Timestamp?
+    var looked: Timestamp?
+    var failures = 0
+    var failure: String?
+    /// What the delta log needed when the last backup was begun (`LogObservation.need`).
+    var answered: UInt32?
+    /// Of what that log has before this revision some is lost, and nothing leads from there to now.
+    var firstLost: Int64?
+    /// The error of the last attempt to prune.
+    var pruneFailure: String?
+    /// Describes the archived backups. Archiving is deliberate, so they are not `problems`.
+    var archiveWarning: String?
+    /// A gap in the delta log that a full backup closed within a day before the last check.
+    var closedGap: String?
+
+    private static let most = 4000
+    /// The name that a problem of the log has.
+    private static let log = "log"
+
+    /// - Parameter last: The store should have this; nil where nobody can tell.
+    mutating func take(_ contents: BackupSeries.Contents, _ last: StoredChange?) {
+        looked = wallNow()
+        backups = contents.kept.suffix(BackupMemory.most).map(\.brief)
+        // No state file may be larger than so many make it.
+        lost = contents.lost.suffix(BackupMemory.most - backups.count).map(\.brief)
+        problems = contents.problems
+        let archived = contents.unreadable.filter(\.isArchived).map(\.name)
+        for name in archived { problems[name] = nil }
+        archiveWarning = archived.max().map { newest in
+            let others = archived.count > 1 ? " and \(archived.count - 1) older" : ""
+            return "archived backups cannot be restored or pruned: \(newest)\(others)"
+        }
+        findGaps(in: contents, uploaded: last)
+        let known = contents.backups.compactMap { backup in
+            backup.request.map { ($0, BackupObservation.Summary(backup)) }
+        }
+        requested = Dictionary(known) { first, _ in first }.merging(requested ?? [:]) { $1 }
+    }
+}
+
+extension BackupMemory {
+    /// What of it holds for a store: another one has other backups.
+    func forStore(_ place: String) -> BackupMemory {
+        store == place ? self : BackupMemory(store: place, requested: requested)
+    }
+
+    /// Looks for what the store has lost of the log.
+    private mutating func findGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) {
+        closedGap = nil
+        let newest = contents.kept.max { $0.incarnation < $1.incarnation }
+        guard let lineage = newest?.lineage else { return }
+        let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
+        if let gap = gaps.last {
+            firstLost = max(firstLost ?? 0, gap.revisions.lowerBound)
+            guard let backup = gap.closedBy else {
+                problems[BackupMemory.log] = gap.description
+                return
+            }
+            if wallNow().since(backup.time) < .seconds(86_400) { closedGap = gap.description }
+        }
+        let parts = contents.deltas.filter { $0.lineage == lineage }
+        if let first = parts.sorted(by: { $0.last < $1.last }).firstAfterHole {
+            firstLost = max(firstLost ?? 0, first - 1)
+        }
+    }
+
+    /// What the store has lost of the log, until there is a backup that was taken since.
+    var loss: String? { problems[BackupMemory.log] }
+
+    /// Records a backup that was just stored, in case the store cannot be listed afterwards.
+    mutating func add(_ backup: Backup) {
+        backups.removeAll { $0.name == backup.name }
+        backups.append(backup.brief)
+        guard let request = backup.request else { return }
+        var all = requested ?? [:]
+        all[request] = all[request] ?? BackupObservation.Summary(backup)
+        requested = all
+    }
+
+    var pruneWarning: String? {
+        pruneFailure.map { "cannot prune old backups, so the backup store keeps growing: \($0)" }
+    }
+
+    var warnings: [String] { [pruneWarning, archiveWarning].compactMap(\.self) }
+
+    /// What the store should have.
+    var known: [Backup] { backups + (lost ?? []) }
+
+    /// Begins anew with what the store has.
+    mutating func forgetLost() {
+        for backup in lost ?? [] { problems[backup.name] = nil }
+        lost = nil
+    }
+}
+
+extension Backup {
+    /// Without its declaration.
+    fileprivate var brief: Backup {
+        var brief = self
+        brief.resource = nil
+        return brief
+    }
+}
+
+extension BackupObservation.Summary {
+    fileprivate init(_ backup: Backup) {
+        self.init(
+            name: backup.name,
+            time: backup.time,
+            revision: backup.revision,
+            size: backup.object.size,
+            incarnation: backup.incarnation,
+            generation: backup.generation ?? 0
+        )
+    }
+}
+
+extension ClusterDirectory {
+    package var backups: BackupDirectory { BackupDirectory(cluster: self) }
+
+    /// The cluster as `get` and `describe` show it: the accepted spec with the last status. Nil
+    /// when nothing is known.
+    package func resource() throws(OperatorError) -> EtcdCluster? {
+        guard var cluster = try resourceWithoutStatus() else { return nil }
+        // It may be lost without harm, so a damaged one is none.
+        cluster.status = try? status()
+        backups.renewLog(in: &cluster.status)
+        return cluster
+    }
+
+    /// Where to find what a restore replaced: a snapshot file, a backup made of it since, or a
+    /// member's directory in the trash if no snapshot could be made. Nil when it is gone.
+    package func saved(before restore: RestoreRecord) throws(OperatorError) -> ClusterSpec.Restore?
+    {
+        var place = ClusterSpec.Restore()
+        let file = backups.safetyPath(of: restore.id)
+        if (try? disk.status(file)) ?? nil != nil {
+            place.file = file
+            return place
+        }
+        let spec = try resource()?.spec.backup ?? ClusterSpec.Backup()
+        if spec.store.isThere {
+            let series = try BackupSeries(of: name, spec)
+            let contents = try storing { () throws(StoreError) in try series.contents() }
+            let stored = contents.kept.last { $0.cause == .safety && $0.time == restore.begun }
+            if let stored {
+                place.backup = stored.name
+                return place
+            }
+        }
+        place.file = try trashed(by: restore)
+        return place.file == nil ? nil : place
+    }
+
+    /// Of the directories in the trash that a restore has retired, the one with the newest log
+    /// (safety rule 8); one that no snapshot could be made of only if there is no other.
+    private func trashed(by restore: RestoreRecord) throws(OperatorError) -> String? {
+        var newest: (path: String, survivor: Survivor, isUnread: Bool)?
+        for name in try trashNames() {
+            let place = "\(trash)/\(name)"
+            let stamp = try onDisk { () throws(DiskError) in
+                try RetiredStamp.read(fromDataDirectory: place + "/data", on: disk)
+            }
+            guard stamp?.why.hasSuffix(retirement(by: restore.id)) == true,
+                // What is damaged is nothing to go back to.
+                let survivor = try? Survivor.read(dataDirectory: place + "/data", on: disk)
+            else { continue }
+            let isUnread = stamp?.why.contains(unread) == true
+            let isBetter = newest.map {
+                $0.isUnread == isUnread ? $0.survivor < survivor : $0.isUnread
+            }
+            if isBetter ?? true { newest = (place, survivor, isUnread) }
+        }
+        return newest?.path
+    }
+
+    /// All that the cluster held at this time in one of its lives is in the delta log; nil where
+    /// nobody knows, or the store has lost some of it.
+    package func logTime(
+        of lineage: String,
+        in contents: BackupSeries.Contents
+    ) -> Timestamp? {
+        guard let seen = LogDirectory(of: backups).observation(), let known = try? record(),
+            lineage == "\(known.uid)-\(seen.incarnation)",
+            let end = contents.end(of: lineage), end >= seen.revision
+        else { return nil }
+        return seen.time
+    }
+
+    private var requests: String { path + "/requests.json" }
+
+    /// The `EtcdBackup`s that files declare for the cluster, with what became of them, as the
+    /// operator last wrote them down.
+    package func backupRequests() throws(OperatorError) -> [EtcdBackup] {
+        try StateFile.load([EtcdBackup].self, at: requests, on: disk) ?? []
+    }
+
+    /// Writes them down unless they are there already.
+    package func save(requests found: [EtcdBackup]) throws(OperatorError) {
+        // What cannot be read is written anew.
+        let known = try? backupRequests()
+        guard known != found else { return }
+        try onDisk { () throws(DiskError) in
+            try disk.replace(requests, with: StateFile.encode(found))
+        }
+    }
+
+    /// What is known of the backups, and when the next one is due; nil where the spec names no
+    /// store.
+    package func observedBackups(_ spec: ClusterSpec.Backup) -> BackupObservation? {
+        guard let place = spec.place else { return nil }
+        let memory = backups.memory().forStore(place)
+        var seen = BackupObservation(store: place)
+        seen.count = memory.backups.count
+        // Where the clock was set back since, what came last has not the latest time.
+        let limit = wallNow().advanced(by: .seconds(300))
+        func rank(_ backup: Backup) -> (Int, Int, Timestamp) {
+            (backup.incarnation, backup.time <= limit ? 1 : 0, backup.time)
+        }
+        let last = memory.backups.max { rank($0) < rank($1) }
+        let ofLife = memory.backups.filter { $0.incarnation == last?.incarnation }
+        seen.last = last.map(BackupObservation.Summary.init)
+        seen.last?.generation = ofLife.compactMap(\.generation).max() ?? 0
+        seen.requested = memory.requested ?? [:]
+        seen.isUnguarded = memory.fence?.isEnforced == false
+        if let schedule = spec.schedule, let last = seen.last {
+            let offset = schedule.offsets(defaultZone: spec.timeZone)
+            seen.next = schedule.next(after: last.time, offset: offset)
+            seen.afterNext = seen.next.flatMap { schedule.next(after: $0, offset: offset) }
+        }
+        seen.drill = backups.drill
+        if let schedule = spec.drillSchedule, let drill = seen.drill {
+            let offset = schedule.offsets(defaultZone: spec.timeZone)
+            seen.nextDrill = schedule.next(after: drill.time, offset: offset)
+        }
+        seen.drilling = backups.drillPlace.underWay()
+        seen.tried = memory.tried
+        seen.looked = memory.looked
+        seen.failures = memory.failures
+        seen.failure = memory.failure
+        seen.problems = memory.problems.sorted { $0.key < $1.key }.map { name, problem in
+            let command = "etcd-operator backup delete \(self.name.argument) \(name)"
+            let remedy = name.hasPrefix("full-") ? "; to accept the loss, run `\(command)`" : ""
+            return "\(name): \(problem)\(remedy)"
+        }
+        seen.warnings = memory.warnings
+        let zones: [String] = [spec.schedule, spec.drillSchedule].map {
+            $0?.timeZone ?? spec.timeZone
+        }
+        seen.unknownZone = zones.first { clock(in: $0) == nil }
+        seen.hasUnsaved = backups.hasUnsaved
+        seen.underWay = backups.underWay()
+        let log = LogDirectory(of: backups)
+        seen.answered = memory.answered
+        (seen.log, seen.isFollowed) = (log.observation(), log.place.underWay() != nil)
+        seen.logLoss = memory.loss
+        seen.closedGap = memory.closedGap
+        // Backups that the log began with are let go in time, and what came after them with them.
+        // Of those before a loss something is missing on the way to the present.
+        let start = memory.firstLost ?? 0
+        let oldest = memory.backups.filter { $0.incarnation == seen.log?.incarnation }
+            .map(\.revision).filter { $0 >= start }.min()
+        if let log = seen.log { seen.log?.first = max(log.first, oldest ?? start) }
+        seen.oldest = ofLife.min { $0.revision < $1.revision }.map(BackupObservation.Summary.init)
+        return seen
+    }
+}
+
+/// The end of the stamp on a directory that a restore retired; it is found again by this.
+package func retirement(by restore: String) -> String { "was built anew by restore \(restore)" }
+
+/// Also in that stamp if the restore went on without a snapshot of the directory.
+package let unread = "no snapshot could be made of this"

@@ -1,0 +1,473 @@
+package import Backup
+import ClusterAPI
+package import Controller
+import EtcdClient
+package import Machine
+import MemberClient
+import NIOPosix
+import Planning
+import Storage
+
+/// Takes one backup of a cluster that serves: copies a member's database, finds out what it holds,
+/// stores it, reads it back, and lets old ones go.
+///
+/// It is a program of its own (`etcd-operator backup create`), for people as for the operator, so
+/// that a store that hangs and a database of any size cost the operator nothing.
+package struct BackupJob: Sendable {
+    package struct Order: Sendable {
+        package var cause = Backup.Cause.manual
+        /// See `Backup.isAutomatic`.
+        package var isAutomatic = false
+        /// Whoever else has written backups of this cluster is gone.
+        package var seizes = false
+        /// The name of the `EtcdBackup` that asks for it.
+        package var request: String?
+
+        package init() {}
+    }
+
+    private let cluster: ClusterDirectory
+    private let directory: BackupDirectory
+    private let reader: SnapshotReader
+    private let report: @Sendable (String) -> Void
+
+    /// - Parameter report: Told what is being done, a few times a second at most.
+    package init(
+        of cluster: ClusterDirectory,
+        memberBinary: String?,
+        report: @escaping @Sendable (String) -> Void
+    ) throws(OperatorError) {
+        self.cluster = cluster
+        directory = cluster.backups
+        reader = try SnapshotReader(memberBinary: memberBinary)
+        self.report = report
+    }
+
+    /// Returns the backup when the store has it whole. What went wrong is remembered for the
+    /// status as well.
+    package func run(_ order: Order) async throws(OperatorError) -> Backup {
+        guard let record = try cluster.record(), record.phase == .bootstrapped else {
+            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
+        }
+        let lock = try directory.lock()
+        defer { lock.release() }
+        var memory = directory.memory().forStore(record.accepted.spec.backup.place ?? "")
+        memory.tried = wallNow()
+        do throws(OperatorError) {
+            let backup = try await take(order, of: record, &memory)
+            memory.failures = 0
+            memory.failure = nil
+            try directory.save(memory)
+            return backup
+        } catch {
+            memory.failures += 1
+            memory.failure = error.description
+            try directory.save(memory)
+            // What only waits for the store is stored by the next try.
+            if error.code != .store { try? clean() } else { try? cleanUnlessPacked() }
+            throw error
+        }
+    }
+
+    /// Looks whether the store still has what it had. What it has lost is told by the status.
+    package func look() throws(OperatorError) {
+        guard let record = try cluster.record() else { return }
+        let before = directory.memory()
+        var memory = before.forStore(record.accepted.spec.backup.place ?? "")
+        do throws(OperatorError) {
+            let series = try BackupSeries(of: record.cluster, record.accepted.spec.backup)
+            let log = LogDirectory(of: directory).stored(of: record, memory)
+            memory.take(try contents(of: series, record, memory), log)
+            // What a backup has failed for may still be so.
+            if memory.failures == 0 { memory.failure = nil }
+        } catch {
+            memory.tried = wallNow()
+            if memory.failures == 0 { memory.failure = error.description }
+        }
+        // A store may take its time, and must not keep out who wants a backup meanwhile.
+        guard try cluster.record()?.uid == record.uid else { return }
+        let lock: any DiskLock
+        do throws(OperatorError) {
+            lock = try directory.lock()
+        } catch {
+            guard error.code == .locked else { throw error }
+            return
+        }
+        defer { lock.release() }
+        // Of one that was killed while it copied.
+        try cleanUnlessPacked()
+        // Whoever has written there since knows more.
+        if directory.memory() == before { try directory.save(memory) }
+    }
+
+    /// - Parameter isEmptied: Somebody says that the store has lost what was written there.
+    private func contents(
+        of series: BackupSeries,
+        _ record: ClusterRecord,
+        _ memory: BackupMemory,
+        isEmptied: Bool = false
+    ) throws(OperatorError) -> BackupSeries.Contents {
+        try storing { () throws(StoreError) in
+            let contents = try series.contents(known: memory.known, of: record.uid)
+            if !isEmptied {
+                let place = cluster.writerPlace.description
+                try memory.fence?.check(in: contents, series, place: place)
+            }
+            return contents
+        }
+    }
+
+    private func take(
+        _ order: Order,
+        of record: ClusterRecord,
+        _ memory: inout BackupMemory
+    ) async throws(OperatorError) -> Backup {
+        let spec = record.accepted.spec.backup
+        let ring = try spec.keyRing()
+        let series = try BackupSeries(of: record.cluster, spec)
+        tell("listing backups in \(series.store.place)")
+        let log = LogDirectory(of: directory).stored(of: record, memory)
+        // Before a byte is read: who may not write need not begin.
+        var contents = try contents(of: series, record, memory, isEmptied: order.seizes)
+        memory.take(contents, log)
+        // It was taken before what was known of that here got lost.
+        if let request = order.request,
+            let taken = contents.backups.first(where: { $0.request == request })
+        {
+            return taken
+        }
+        let lineage = record.lineage
+        let fence = try storing { [fence = memory.fence] () throws(StoreError) in
+            try Fence.pass(
+                fence,
+                lineage: lineage,
+                place: cluster.writerPlace.description,
+                contents,
+                series,
+                seizes: order.seizes
+            )
+        }
+        memory.fence = fence
+        // The store was emptied, or another operator has let go what is not there.
+        if order.seizes { memory.forgetLost() }
+        try directory.save(memory)
+
+        do throws(StoreError) {
+            // The store may need this space for the new backup.
+            try series.purgeDeleted(of: record, &contents)
+        } catch {
+            memory.pruneFailure = error.description
+        }
+        let unsaved = try await storeSafety(record, fence, ring, series)
+
+        let broken = try brokenOff(order, fence, ring)
+        // Whatever the log needs from here on this backup may not have.
+        let need = broken == nil ? LogDirectory(of: directory).observation()?.need : nil
+        let (backup, object) =
+            if let broken { broken } else { try await prepare(order, record, fence, ring) }
+        defer { object.close() }
+        // The key that will be there when it is needed is the one that is there now.
+        let keys = try spec.keyRing()
+        let isOurs = try storing { () throws(StoreError) in
+            try series.admits(fence)
+        }
+        guard isOurs else {
+            let what = "another operator has taken over the backups of \(record.cluster)"
+            throw OperatorError(.refused, what, at: series.store.place)
+        }
+        let total = 2 * backup.object.size
+        try storing { () throws(StoreError) in
+            try series.add(backup, object, keys) { done in
+                tell("storing and verifying", done, of: total)
+            }
+        }
+        memory.answered = need ?? memory.answered
+        try clean()
+        memory.add(backup)
+        prune(series, record, &memory)
+        memory.problems.merge(unsaved) { _, new in new }
+        return backup
+    }
+
+    /// Applies retention. The backup is already stored, so a failure is only a warning.
+    private func prune(
+        _ series: BackupSeries,
+        _ record: ClusterRecord,
+        _ memory: inout BackupMemory
+    ) {
+        tell("pruning old backups")
+        let end = LogDirectory(of: directory).stored(of: record, memory)
+        do throws(StoreError) {
+            var contents = try series.contents(known: memory.known, of: record.uid)
+            defer { memory.take(contents, end) }
+            try series.prune(record, &contents)
+            memory.pruneFailure = nil
+        } catch {
+            memory.pruneFailure = error.description
+        }
+    }
+
+    /// Takes what restores have saved into the store. What cannot be read stays, and keeps nothing
+    /// else from being stored: it is told, by its name.
+    private func storeSafety(
+        _ record: ClusterRecord,
+        _ fence: Fence,
+        _ ring: KeyRing,
+        _ series: BackupSeries
+    ) async throws(OperatorError) -> [String: String] {
+        let disk = directory.disk
+        let folder = directory.path + "/safety"
+        let names = try onDisk { () throws(DiskError) in
+            try disk.createDirectory(directory.spool)
+            return try disk.status(folder) == nil ? [] : try disk.list(folder)
+        }
+        var unsaved: [String: String] = [:]
+        for name in names where name.hasSuffix(".json") {
+            do throws(OperatorError) {
+                try await storeSafety(name, in: folder, record, fence, ring, series)
+            } catch {
+                // Where the store fails it fails for all.
+                if error.code == .store { throw error }
+                unsaved["safety/\(name.dropLast(5))"] = error.description
+            }
+        }
+        return unsaved
+    }
+
+    private func storeSafety(
+        _ name: String,
+        in folder: String,
+        _ record: ClusterRecord,
+        _ fence: Fence,
+        _ ring: KeyRing,
+        _ series: BackupSeries
+    ) async throws(OperatorError) {
+        let disk = directory.disk
+        let path = "\(folder)/\(name.dropLast(5)).db"
+        guard
+            let saved = try StateFile.load(
+                SafetyBackup.self,
+                at: "\(folder)/\(name)",
+                on: disk
+            ),
+            try onDisk({ () throws(DiskError) in try disk.status(path) }) != nil
+        else { return }
+        tell("storing the safety backup taken before restore \(saved.restore)")
+        let snapshot = try onDisk { () throws(DiskError) in try disk.open(path, .write) }
+        defer { snapshot.close() }
+        try checkRoom(for: try onDisk { () throws(DiskError) in try snapshot.size() })
+        if saved.hasHash == false {
+            try SnapshotTrailer.renew(in: snapshot)
+        } else if try !SnapshotTrailer.isThere(in: snapshot) {
+            try SnapshotTrailer.add(to: snapshot)
+        }
+        let backup = Backup.name(at: saved.time, random: .random(in: 0...UInt32.max))
+        let facts = try await reader.facts(of: path)
+        let packed = "\(directory.spool)/\(backup).object"
+        let object = try onDisk { () throws(DiskError) in try disk.open(packed, .create) }
+        defer {
+            object.close()
+            // The next try packs it anew, under another name.
+            try? disk.remove(packed)
+        }
+        let context = BackupSeries.sealContext(
+            of: record.cluster,
+            uid: record.uid,
+            incarnation: saved.incarnation,
+            name: backup
+        )
+        let sums = try pack(snapshot, to: object, ring, context: context)
+        let manifest = Backup(
+            name: backup,
+            of: record.cluster,
+            uid: record.uid,
+            incarnation: saved.incarnation,
+            clusterID: saved.clusterID,
+            time: saved.time,
+            cause: .safety,
+            revision: facts.hashRevision,
+            compactRevision: facts.compactRevision,
+            hash: facts.hash,
+            member: saved.member,
+            etcdVersion: "",
+            epoch: fence.epoch,
+            snapshot: sums.snapshot,
+            object: sums.object,
+            keyID: ring.sealingKey,
+            resource: record.accepted.toKeep.tree
+        )
+        try storing { () throws(StoreError) in
+            try series.add(manifest, object, ring) { _ in }
+        }
+        try onDisk { () throws(DiskError) in
+            try disk.remove(path)
+            try disk.remove("\(folder)/\(name)")
+            if try disk.status(path + ".log") != nil { try disk.remove(path + ".log") }
+        }
+    }
+
+    /// What the store was away for when it was to be stored, if it is still worth it. A person who
+    /// asks for a backup wants one of now.
+    private func brokenOff(
+        _ order: Order,
+        _ fence: Fence,
+        _ ring: KeyRing
+    ) throws(OperatorError) -> (Backup, any DiskFile)? {
+        let disk = directory.disk
+        // One that cannot be read is taken anew.
+        let known = try? StateFile.load(Backup.self, at: directory.spool + "/backup.json", on: disk)
+        if let backup = known ?? nil, order.cause == .scheduled || order.request != nil,
+            backup.cause == order.cause, backup.request == order.request,
+            backup.lineage == fence.lineage, backup.epoch == fence.epoch,
+            // It may have been packed before there was a key.
+            backup.keyID == ring.sealingKey,
+            wallNow().since(backup.time) < BackupJob.patience
+        {
+            let path = "\(directory.spool)/\(backup.name).object"
+            let object = try onDisk { () throws(DiskError) in try disk.open(path, .read) }
+            return (backup, object)
+        }
+        try clean()
+        return nil
+    }
+
+    /// For so long a backup that could not be stored is tried again.
+    private static let patience = Duration.seconds(3 * 3600)
+
+    /// Everything before the store is told anything: the object in the spool, and its manifest.
+    private func prepare(
+        _ order: Order,
+        _ record: ClusterRecord,
+        _ fence: Fence,
+        _ ring: KeyRing
+    ) async throws(OperatorError) -> (Backup, any DiskFile) {
+        let begun = wallNow()
+        let name = Backup.name(at: begun, random: .random(in: 0...UInt32.max))
+        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        let source = try await BackupSource.choose(of: record, members)
+        try onDisk { () throws(DiskError) in
+            try directory.disk.createDirectory(directory.spool)
+        }
+        try checkRoom(for: 2 * source.dbSize)
+        let path = "\(directory.spool)/\(name).db"
+        let snapshot = try onDisk { () throws(DiskError) in try directory.disk.open(path, .create) }
+        defer { snapshot.close() }
+        // What changes from here on the copy may not have, and no watch tells (safety rule 25).
+        let client = members.streamer(of: source.url)
+        let authRevision = await client.authRevision()
+        await client.close()
+        guard let authRevision else {
+            let what = "cannot get the auth revision from \(source.member)"
+            throw OperatorError(.member, what)
+        }
+        let copied = try await source.copy(to: snapshot, members) { tell($0) }
+        tell("checking the snapshot of \(source.member)")
+        let facts = try await reader.facts(of: path)
+        let witness = try await source.confirm(facts, members)
+        await members.close()
+
+        tell("compressing")
+        let object = try onDisk { () throws(DiskError) in
+            try directory.disk.open("\(directory.spool)/\(name).object", .create)
+        }
+        let context = BackupSeries.sealContext(
+            of: record.cluster,
+            uid: record.uid,
+            incarnation: record.incarnation,
+            name: name
+        )
+        let sums = try pack(snapshot, to: object, ring, context: context, known: copied)
+        var backup = Backup(
+            name: name,
+            of: record.cluster,
+            uid: record.uid,
+            incarnation: record.incarnation,
+            clusterID: record.clusterID,
+            time: begun,
+            cause: order.cause,
+            revision: facts.hashRevision,
+            compactRevision: facts.compactRevision,
+            hash: facts.hash,
+            member: source.member,
+            confirmedBy: witness,
+            etcdVersion: source.version,
+            epoch: fence.epoch,
+            snapshot: sums.snapshot,
+            object: sums.object,
+            keyID: ring.sealingKey,
+            restores: record.restores?.map(\.id),
+            generation: record.accepted.metadata.generation,
+            request: order.request,
+            resource: record.accepted.toKeep.tree
+        )
+        if order.isAutomatic { backup.isAutomatic = true }
+        backup.authRevision = authRevision == 0 ? nil : authRevision
+        // By now whoever saves changes has found out.
+        let log = LogDirectory(of: directory).observation()
+        if log?.isAstray == true, log?.incarnation == record.incarnation { backup.isAstray = true }
+        try onDisk { [backup] () throws(DiskError) in
+            try object.sync()
+            try directory.disk.remove(path)
+            try directory.disk.replace(
+                directory.spool + "/backup.json",
+                with: StateFile.encode(backup)
+            )
+        }
+        return (backup, object)
+    }
+
+    private func checkRoom(for size: Int64) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            try directory.disk.checkRoom(for: size, to: "stage a backup in", directory.spool)
+        }
+    }
+
+    /// What goes wrong here is this machine's trouble, and not the store's.
+    private func pack(
+        _ snapshot: any DiskFile,
+        to object: any DiskFile,
+        _ ring: KeyRing,
+        context: String,
+        known: ObjectFile.Sum? = nil
+    ) throws(OperatorError) -> (snapshot: ObjectFile.Sum, object: ObjectFile.Sum) {
+        do throws(StoreError) {
+            return try ObjectFile.encode(snapshot, to: object, ring, context: context, known: known)
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+    }
+
+    /// Removes what no backup will go on with: members may need the room.
+    private func cleanUnlessPacked() throws(OperatorError) {
+        let isPacked = try onDisk { () throws(DiskError) in
+            try directory.disk.status(directory.spool + "/backup.json") != nil
+        }
+        if !isPacked { try clean() }
+    }
+
+    private func clean() throws(OperatorError) {
+        try onDisk { () throws(DiskError) in try directory.disk.removeAll(directory.spool) }
+    }
+
+    private func tell(_ what: String) {
+        directory.tell(what)
+        report(what)
+    }
+
+    private func tell(_ what: String, _ done: Int64, of total: Int64) {
+        guard let text = pace.text(what, done, of: total) else { return }
+        tell(text)
+    }
+
+    private let pace = Pace()
+}
+
+extension EtcdCluster {
+    /// What a backup says of its cluster. Manifests are not sealed, and a URL may hold a secret.
+    fileprivate var toKeep: EtcdCluster {
+        var cluster = self
+        cluster.status = nil
+        if cluster.spec.restore?.url != nil { cluster.spec.restore = nil }
+        return cluster
+    }
+}

@@ -1,0 +1,91 @@
+import Backup
+import ClusterAPI
+import Machine
+import Planning
+
+extension BackupSeries {
+    /// How many of the newest backups that stay are test-read before any other expires.
+    private static let maxProbes = 100
+
+    /// Marks the backups that retention no longer needs as deleted, and removes those that were
+    /// marked a day ago. `contents` reflects the progress even if this throws.
+    func prune(_ record: ClusterRecord, _ contents: inout Contents) throws(StoreError) {
+        let now = contents.now
+        var verdicts = contents.verdicts(for: record, at: now)
+        var probed: Set<String> = []
+        // A backup that cannot be read must not count towards retention and displace one that can.
+        while verdicts.contains(where: { !$0.isKept }) {
+            let kept = verdicts.filter(\.isKept).map(\.backup).suffix(BackupSeries.maxProbes)
+            let untested = kept.filter { !probed.contains($0.name) }
+            if untested.isEmpty { break }
+            for backup in untested {
+                probed.insert(backup.name)
+                if let unreadable = try probe(backup) { contents.add(unreadable) }
+            }
+            verdicts = contents.verdicts(for: record, at: now)
+        }
+        for verdict in verdicts where !verdict.isKept {
+            try delete(verdict.backup)
+            contents.deleted[verdict.backup.name] = now
+        }
+        try purgeDeleted(of: record, &contents)
+        for uid in record.predecessors ?? [] {
+            try purgeDeleted(of: uid, for: record, at: now)
+        }
+    }
+
+    /// Removes the cluster's backups that were marked as deleted a day ago.
+    func purgeDeleted(of record: ClusterRecord, _ contents: inout Contents) throws(StoreError) {
+        try keepRestored(by: record, in: &contents)
+        let gone = try purge(contents, at: contents.now)
+        contents.backups.removeAll { gone.contains($0.name) }
+        contents.unreadable.removeAll { gone.contains($0.name) }
+        for name in gone { contents.problems[name] = nil }
+    }
+
+    /// Of a cluster that had the name before only that goes which somebody has deleted.
+    private func purgeDeleted(
+        of uid: String,
+        for record: ClusterRecord,
+        at now: Timestamp
+    ) throws(StoreError) {
+        var former = try contents(of: uid)
+        // Somebody may put a manifest back that is missing.
+        if !former.unfinished.isEmpty { (former.deltas, former.damagedDeltas) = ([], []) }
+        former.unfinished = []
+        if let name = record.backupToGoBackTo(at: now) { former.deleted[name] = nil }
+        _ = try purge(former, at: now)
+    }
+
+    /// What the cluster has gone back to may have been about to go.
+    private func keepRestored(
+        by record: ClusterRecord,
+        in contents: inout Contents
+    ) throws(StoreError) {
+        guard let name = record.backupToGoBackTo(at: contents.now),
+            let since = contents.deleted[name], let begun = record.restores?.last?.begun,
+            since < begun, let backup = contents.backups.first(where: { $0.name == name })
+        else { return }
+        try restoreDeleted(backup)
+        contents.deleted[name] = nil
+    }
+}
+
+extension BackupSeries.Contents {
+    /// A clock that is ahead would make all of them old (safety rule 30).
+    var now: Timestamp { min(wallNow(), newest ?? wallNow()) }
+
+    fileprivate func verdicts(for record: ClusterRecord, at now: Timestamp) -> [Retention.Verdict] {
+        let spec = record.accepted.spec.backup
+        let restore = record.restores?.last
+        return Retention.verdicts(
+            on: kept,
+            spec.retention,
+            at: now,
+            upTo: limit,
+            restored: record.backupToGoBackTo(at: now),
+            restoreTime: restore?.served ?? restore?.begun,
+            isContinuous: spec.continuous.isEnabled
+        )
+    }
+}

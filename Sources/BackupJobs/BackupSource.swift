@@ -1,0 +1,148 @@
+import Backup
+import ClusterAPI
+import Controller
+import Crypto
+import EtcdClient
+import Hex
+import Machine
+import MemberClient
+import NIOCore
+import NIOPosix
+import Planning
+import Storage
+
+/// The member that a backup is taken from.
+struct BackupSource: Sendable {
+    let member: String
+    let url: String
+    let version: String
+    let dbSize: Int64
+    /// Others that serve, whose data can be compared with its.
+    private let witnesses: [(name: String, url: String)]
+
+    /// Whoever has least to do: a voter that serves, the leader only where it is alone. Nobody of
+    /// whose data there is a doubt (safety rule 19).
+    static func choose(
+        of record: ClusterRecord,
+        _ members: EtcdMembers
+    ) async throws(OperatorError) -> BackupSource {
+        let voters = record.voters.filter { $0.departure == nil }
+        let looks = await members.look(at: voters.map(\.clientURL))
+        let alarms = looks.flatMap(\.alarms).filter { $0.kind == .corrupt }.map(\.memberID)
+        let serving = zip(voters, looks).filter { voter, look in
+            look.probe.isServing && look.probe.clusterID == record.clusterID
+                && !alarms.contains(voter.id ?? "")
+        }
+        guard alarms.isEmpty || serving.count > record.voters.count / 2 else {
+            throw OperatorError(
+                .refused,
+                "cannot take a snapshot: a CORRUPT alarm is active, and no majority of voters is "
+                    + "healthy and free of the alarm",
+                remedy: "see `etcd-operator describe \(record.cluster.argument)`"
+            )
+        }
+        let followers = serving.filter { $0.1.probe.leaderID != $0.1.probe.memberID }
+        let newest = HashComparison.revision(among: serving.compactMap(\.1.probe.revision)) ?? 0
+        var chosen: (ClusterRecord.Member, MemberLook)?
+        for (voter, look) in followers.reversed() + serving where chosen == nil {
+            // All others would confirm the copy of one that has stopped taking writes.
+            let url = voter.clientURL
+            let reached = try? await members.revision(of: url, look.probe, expecting: newest)
+            if let reached, reached >= newest { chosen = (voter, look) }
+        }
+        guard let (voter, look) = chosen else {
+            throw OperatorError(.member, "no member of \(record.cluster) is healthy")
+        }
+        return BackupSource(
+            member: voter.name,
+            url: voter.clientURL,
+            version: look.probe.version ?? "",
+            dbSize: look.probe.dbSize ?? 0,
+            witnesses: serving.filter { $0.0.name != voter.name }.map {
+                ($0.0.name, $0.0.clientURL)
+            }
+        )
+    }
+
+    func refusal(_ error: EtcdClientError) -> OperatorError {
+        OperatorError(.member, "cannot get a snapshot from \(member): \(error)")
+    }
+
+    /// Asks the member whether the copy holds what it does, and another whether that has the same.
+    /// Returns who the other was; nil where nobody could tell, because it is alone or the history
+    /// is gone already.
+    func confirm(
+        _ copy: SnapshotFacts,
+        _ members: EtcdMembers
+    ) async throws(OperatorError) -> String? {
+        let revision = copy.hashRevision
+        let own: HashComparison.Answer
+        do throws(MemberError) {
+            own = try await members.hash(at: revision, of: url)
+        } catch {
+            return nil
+        }
+        // It may have been compacted since.
+        guard own.compactRevision != copy.compactRevision || own.hash == copy.hash else {
+            throw OperatorError(
+                .refused,
+                "the snapshot of \(member) does not match the member's own hash at "
+                    + "revision \(revision)"
+            )
+        }
+        for witness in witnesses {
+            // One that cannot answer now leaves it to the next.
+            let answer = try? await members.hash(at: revision, of: witness.url)
+            guard let other = answer, other.compactRevision == own.compactRevision else { continue }
+            guard other.hash == own.hash else {
+                throw OperatorError(
+                    .refused,
+                    "cannot confirm the snapshot of \(member): \(witness.name) has a different "
+                        + "hash at revision \(revision)"
+                )
+            }
+            return witness.name
+        }
+        return nil
+    }
+}
+
+extension BackupSource {
+    /// Writes the member's snapshot down, and checks that all of it came. Returns what came.
+    func copy(
+        to file: any DiskFile,
+        _ members: EtcdMembers,
+        tell: (String) -> Void
+    ) async throws(OperatorError) -> ObjectFile.Sum {
+        let sumBytes = 32
+        let pace = Pace()
+        var hash = SHA256()
+        var tail: [UInt8] = []
+        var size: Int64 = 0
+        let client = members.streamer(of: url)
+        var stream = try await client.snapshot(timeout: .hours(6)).mapError(refusal).get()
+        while true {
+            let result = await stream.next()
+            guard let piece = try result.mapError(refusal).get() else { break }
+            let start = size
+            try onDisk { () throws(DiskError) in try file.write(piece.bytes, at: start) }
+            size += Int64(piece.bytes.count)
+            tail += piece.bytes
+            if tail.count > sumBytes {
+                hash.update(data: tail.dropLast(sumBytes))
+                tail.removeFirst(tail.count - sumBytes)
+            }
+            let total = size + Int64(piece.left)
+            if let text = pace.text("copying from \(member)", size, of: total) { tell(text) }
+        }
+        await client.close()
+        guard tail.count == sumBytes, tail.elementsEqual(hash.finalize()) else {
+            throw OperatorError(
+                .member,
+                "the snapshot from \(member) (\(size) bytes) does not match its checksum"
+            )
+        }
+        hash.update(data: tail)
+        return ObjectFile.Sum(size: size, sha256: hexadecimal(hash.finalize()))
+    }
+}

@@ -1,0 +1,132 @@
+import Backup
+import ClusterAPI
+package import Controller
+import EtcdClient
+import EtcdProto
+import FoundationEssentials
+import Glibc
+package import Machine
+import MemberClient
+import NIOPosix
+import Planning
+import Storage
+
+/// Saves every change of a cluster as it happens, until its spec says otherwise or something is in
+/// the way (safety rules 24 to 26).
+///
+/// It is a program of its own, as `BackupJob` is. What it has not saved when it ends, the next one
+/// asks the cluster for again.
+package struct DeltaJob: Sendable {
+    private let cluster: ClusterDirectory
+    private let directory: LogDirectory
+    /// Another operator manages the cluster by now.
+    private let isSuperseded: @Sendable () -> Bool
+
+    /// - Parameter state: Whose operator has begun this. It goes on without one, and with the next,
+    ///   unless the store refuses what it has: the next one's may have other credentials.
+    package init(of cluster: ClusterDirectory, in state: StateDirectory) {
+        self.cluster = cluster
+        directory = LogDirectory(of: cluster.backups)
+        // Whoever has begun this may not have said yet that it is at work.
+        let known = [state.lastManager, getppid()]
+        isSuperseded = { state.lastManager.map { !known.contains($0) } ?? false }
+    }
+
+    package func run() async throws(OperatorError) {
+        guard let record = try cluster.record(), record.phase == .bootstrapped else {
+            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
+        }
+        let lock = try directory.place.hold(
+            "another process is already writing the delta log of \(cluster.name)"
+        )
+        defer { lock.release() }
+        do throws(OperatorError) {
+            try await follow(record)
+        } catch {
+            // The status tells it, until another has begun.
+            var seen = directory.observation(of: record)
+            seen.failure = error.description
+            try? directory.save(seen)
+            throw error
+        }
+    }
+
+    private func follow(_ record: ClusterRecord) async throws(OperatorError) {
+        let writer = try DeltaWriter(record, cluster, directory)
+        // There is no other copy of it, and no room for more.
+        if writer.isCrowded, case .waits = writer.sendAll() { throw DeltaJob.crowded }
+        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        var starts = writer.starts
+        var losses = 0
+        while true {
+            // Members come and go.
+            guard let now = try cluster.record(), now.uid == record.uid,
+                now.incarnation == record.incarnation
+            else { return }
+            let source: BackupSource
+            do throws(OperatorError) {
+                source = try await .choose(of: now, members)
+            } catch {
+                // While they elect a leader nobody serves, and that is soon over.
+                losses += 1
+                guard error.code == .member, losses < 10 else { throw error }
+                try? await Task.sleep(for: .seconds(1))
+                continue
+            }
+            let client = members.streamer(of: source.url)
+            let session = DeltaSession(
+                record,
+                cluster,
+                writer,
+                client,
+                from: starts[0],
+                isSuperseded: isSuperseded
+            )
+            let end = await session.run()
+            var present: Int64?
+            if case .flaw(.compacted) = end { present = await revision(of: client) }
+            await client.close()
+            switch end {
+            case .lost(let next, let why):
+                // Who refuses once does so again.
+                losses = next > starts[0] ? 0 : losses + 1
+                if losses == 10 { throw OperatorError(.member, "cannot watch any member: \(why)") }
+                starts = [next] + starts.filter { $0 > next }
+                try? await Task.sleep(for: .seconds(1))
+            case .flaw(let flaw) where starts.count > 1:
+                // The newest full backup is younger.
+                starts.removeFirst()
+                writer.begin(at: starts[0], after: flaw)
+            case .flaw(let flaw):
+                try writer.ask(forFull: flaw.description)
+                guard let present else {
+                    throw OperatorError(
+                        .refused,
+                        "the delta log must restart from a new full backup: \(flaw)"
+                    )
+                }
+                // What follows that backup may be compacted as well before the store has it: from
+                // now on all is saved while it is taken.
+                starts = [present + 1]
+                writer.begin(at: starts[0], after: flaw)
+            case .crowded: throw DeltaJob.crowded
+            case .failed(let error): throw error
+            case .changed: return
+            }
+        }
+    }
+
+    private static let crowded = OperatorError(
+        .store,
+        "the local queue of delta log segments waiting for upload is full",
+        remedy: "fix the backup store before the cluster compacts the newer revisions"
+    )
+
+    /// Nil where nobody answers.
+    private func revision(of client: EtcdClient) async -> Int64? {
+        var request = RangeRequest()
+        request.key = Data([0])
+        request.countOnly = true
+        return try? await client.range(request).header.revision
+    }
+}

@@ -1,0 +1,241 @@
+import Backup
+import ClusterAPI
+import Controller
+import EtcdClient
+import EtcdProto
+import FoundationEssentials
+import Machine
+import Planning
+
+/// One watch on one member, and all that is done with what it tells.
+struct DeltaSession: Sendable {
+    /// Why it is over.
+    enum End: Sendable {
+        /// The member answers no more, and why; another may go on from this revision.
+        case lost(Int64, String)
+        case flaw(DeltaBuilder.Flaw)
+        /// More waits for the store than there is room for.
+        case crowded
+        /// The cluster is another by now, or its spec or its operator is.
+        case changed
+        case failed(OperatorError)
+    }
+
+    private let record: ClusterRecord
+    private let cluster: ClusterDirectory
+    private let writer: DeltaWriter
+    private let client: EtcdClient
+    private let collector: DeltaCollector
+    private let start: Int64
+    private let isSuperseded: @Sendable () -> Bool
+    /// Rings when there is something for the store.
+    private let bell = Bell()
+
+    /// - Parameter start: The first revision that is wanted.
+    init(
+        _ record: ClusterRecord,
+        _ cluster: ClusterDirectory,
+        _ writer: DeltaWriter,
+        _ client: EtcdClient,
+        from start: Int64,
+        isSuperseded: @escaping @Sendable () -> Bool
+    ) {
+        self.isSuperseded = isSuperseded
+        self.record = record
+        self.cluster = cluster
+        self.writer = writer
+        self.client = client
+        self.start = start
+        let id = UInt64(record.clusterID, radix: 16) ?? 0
+        var builder = DeltaBuilder(of: id, from: start)
+        if let look = writer.look(before: start) { builder.add(look) }
+        collector = DeltaCollector(builder)
+    }
+
+    func run() async -> End {
+        await withTaskGroup(of: End.self) { group in
+            group.addTask { await watch() }
+            group.addTask { await save() }
+            group.addTask { await send() }
+            var end = await group.next() ?? .changed
+            group.cancelAll()
+            // What could not be written down is missing, whoever has ended first.
+            for await other in group {
+                if case .failed = other { end = other }
+            }
+            // More may have been saved meanwhile.
+            if case .lost(_, let why) = end { return .lost(await collector.saved + 1, why) }
+            return end
+        }
+    }
+
+    /// Bytes that may have come and are not written down yet; the rest waits in the member.
+    private static let mostHeld: Int64 = 128 << 20
+
+    private func watch() async -> End {
+        var why = "the member closed the watch"
+        do throws(EtcdClientError) {
+            var stream = try await client.watchEverything(from: start).get()
+            while let answer = try await stream.next().get() {
+                if let flaw = await collector.add(answer) { return .flaw(flaw) }
+                while await collector.byteCount > DeltaSession.mostHeld, !Task.isCancelled {
+                    try? await Task.sleep(for: .milliseconds(20))
+                }
+            }
+        } catch {
+            why = error.description
+        }
+        // What was not saved is asked for again.
+        return .lost(await collector.saved + 1, why)
+    }
+
+    /// Looks at the clock and at the cluster's revision once a second, and saves what has come when
+    /// that is due.
+    private func save() async -> End {
+        let spec = record.accepted.spec.backup.continuous
+        var last = monotonicNow()
+        var (looked, answered) = (last, last)
+        var term: UInt64 = 0
+        do throws(OperatorError) {
+            try writer.tell()
+            while !Task.isCancelled {
+                let read = await read(since: &term)
+                if let read {
+                    guard read.moment.revision >= start - 1 else {
+                        try writer.noteAstray()
+                        return .failed(turnedBack(read.moment))
+                    }
+                    await collector.add(read.moment)
+                    writer.remember(read.moment)
+                    writer.note(read)
+                    answered = monotonicNow()
+                }
+                // Without reads nothing can be saved, and all that comes would be held.
+                if monotonicNow() - answered >= .seconds(60) {
+                    return .lost(await collector.saved + 1, "the member does not respond to reads")
+                }
+                for lease in await collector.unknownLeases {
+                    // Whoever does not answer once would hold up all that is to be saved.
+                    guard await ask(about: lease) else { break }
+                }
+                let size = await collector.byteCount
+                if size >= spec.flushSize.bytes || monotonicNow() - last >= spec.flushInterval {
+                    last = monotonicNow()
+                    var deltas: [Delta] = []
+                    while let delta = await collector.cut() { deltas.append(delta) }
+                    // After all that they tell of.
+                    let authRevision = await client.authRevision()
+                    for var delta in deltas {
+                        delta.authRevision = authRevision ?? writer.unknownAuthRevision
+                        try writer.add(delta)
+                    }
+                    if !deltas.isEmpty { bell.ring() }
+                    if let authRevision, authRevision > 0 {
+                        try writer.note(authRevision: authRevision)
+                    }
+                    try writer.tell()
+                }
+                if monotonicNow() - looked >= .seconds(5) {
+                    looked = monotonicNow()
+                    guard try isWanted() else { return .changed }
+                }
+                try? await Task.sleep(for: .seconds(1))
+            }
+            return .changed
+        } catch {
+            return .failed(error)
+        }
+    }
+
+    /// What comes next would pass for what followed a history that the cluster does not have.
+    private func turnedBack(_ moment: Moment) -> OperatorError {
+        OperatorError(
+            .refused,
+            "\(cluster.name) is at revision \(moment.revision), but revision \(start - 1) is "
+                + "already backed up: its disks were reverted to an earlier state",
+            remedy: "take a backup and pass its name to `etcd-operator restore "
+                + "\(cluster.name.argument) --to` to start a new delta log"
+        )
+    }
+
+    /// The cluster and what its spec says of this are as they were.
+    private func isWanted() throws(OperatorError) -> Bool {
+        guard let now = try cluster.record() else { return false }
+        return now.uid == record.uid && now.incarnation == record.incarnation
+            && now.desired == record.desired
+            && now.accepted.spec.backup == record.accepted.spec.backup
+            && now.accepted.spec.paused == record.accepted.spec.paused
+    }
+
+    /// Nil where nobody answers.
+    ///
+    /// - Parameter term: As the answer before has named it. The one of this answer may have begun
+    ///   after the read, and is good for the next.
+    private func read(since term: inout UInt64) async -> ClusterRead? {
+        var request = RangeRequest()
+        request.key = Data([0])
+        request.countOnly = true
+        var moment = Moment()
+        moment.begun = wallNow().milliseconds
+        guard let answer = try? await client.range(request) else { return nil }
+        moment.ended = wallNow().milliseconds
+        moment.revision = answer.header.revision
+        defer { term = answer.header.raftTerm }
+        return ClusterRead(moment: moment, term: term)
+    }
+
+    /// False where nobody answers.
+    private func ask(about lease: Int64) async -> Bool {
+        guard let answer = try? await client.leaseTimeToLive(lease) else { return false }
+        var term = LeaseTerm()
+        term.id = lease
+        // One that has ended meanwhile ends again soon.
+        term.ttl = answer.ttl > 0 ? answer.grantedTtl : 5
+        await collector.add(term)
+        return true
+    }
+
+    /// Has the store given what waits for it.
+    private func send() async -> End {
+        var pause = Duration.seconds(1)
+        while !Task.isCancelled {
+            switch writer.send() {
+            case .done:
+                pause = .seconds(1)
+                await bell.wait(atMost: pause)
+            case .waits:
+                // The next operator may have been given what this one lacks, as new credentials.
+                // What changes while another begins can be gone by then, so that is not done for
+                // nothing.
+                if pause >= .seconds(15), isSuperseded() { return .changed }
+                pause = min(pause * 2, .seconds(15))
+                try? await Task.sleep(for: pause)
+            case .superseded:
+                // Somebody has had this operator begin anew there.
+                if cluster.backups.memory().fence != writer.fence { return .changed }
+                let what = "another operator has taken over the backups of \(cluster.name)"
+                return .failed(OperatorError(.refused, what))
+            }
+            if writer.isCrowded { return .crowded }
+        }
+        return .changed
+    }
+}
+
+extension EtcdClient {
+    /// How often users and roles have changed; 0 where that is not told, as before etcd 3.5. Nil
+    /// where nobody answers.
+    func authRevision() async -> UInt64? {
+        // There may have been an election just now.
+        for _ in 0..<2 {
+            do throws(EtcdClientError) {
+                let request = AuthStatusRequest()
+                let answer: AuthStatusResponse = try await call("Auth/AuthStatus", request)
+                return answer.authRevision
+            } catch {
+                if error.isOfUnknownCall { return 0 }
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,240 @@
+package import Backup
+package import ClusterAPI
+package import Controller
+import EtcdProto
+import Machine
+import Storage
+
+/// A revision between full backups, and what brings the cluster there.
+package struct LogTarget: Sendable {
+    package let base: Backup
+    package let deltas: [DeltaObject]
+    package let revision: Int64
+    /// What is known of the time that was asked for; nil where a revision was.
+    package let moment: PastMoment?
+    /// The gap that keeps `latest` from reaching the last saved revision; nil for other targets.
+    package let gap: DeltaGap?
+
+    /// `latest` is the newest that can be reached. Nil where that is a backup, or one is named and
+    /// nothing else.
+    ///
+    /// - Parameters:
+    ///   - backup: The one that is named with it: it tells which of the cluster's lives is meant.
+    ///   - uploaded: `ClusterDirectory.lastUpload`, from before `contents` was listed.
+    ///   - known: All that there was at this time, in the life of that lineage, is in the log.
+    package init?(
+        _ wanted: ClusterSpec.Restore,
+        near backup: Backup,
+        in contents: BackupSeries.Contents,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        uploaded: StoredChange?,
+        known: (_ lineage: String) -> Timestamp?
+    ) throws(OperatorError) {
+        guard wanted.time != nil || wanted.revision != nil else {
+            guard wanted.backup == "latest" else { return nil }
+            let end = try LogTarget(endOf: backup, in: contents, series, spec, uploaded: uploaded)
+            guard let end else { return nil }
+            self = end
+            return
+        }
+        var lineage = backup.lineage
+        if let time = wanted.time, wanted.backup == "latest" {
+            // It may have been in an earlier life.
+            let older = contents.kept.last {
+                $0.time <= time && $0.cause != .safety && $0.uid == backup.uid
+            }
+            lineage = older?.lineage ?? lineage
+        }
+        if let time = wanted.time {
+            let ring = try spec.keyRing()
+            let known = known(lineage)
+            let found: PastMoment
+            do throws(OperatorError) {
+                found = try storing { [lineage] () throws(StoreError) in
+                    try series.moment(at: time, of: lineage, in: contents, ring, known: known)
+                }
+            } catch {
+                guard error.code == .notFound else { throw error }
+                throw OperatorError(
+                    .notFound,
+                    "cannot determine the revision of \(series.cluster) at \(time): \(error.what)",
+                    at: series.store.place,
+                    remedy: "restorable: \(contents.reach(of: lineage))"
+                )
+            }
+            (moment, revision) = (found, found.before.revision)
+        } else {
+            (moment, revision) = (nil, wanted.revision ?? 0)
+        }
+        // To whoever makes the snapshot 0 means all that there is.
+        guard revision > 0, let (base, deltas) = contents.base(for: revision, in: lineage) else {
+            let requested = revision
+            let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
+            let blocking = gaps.last { candidate in
+                let end = candidate.closedBy?.revision ?? candidate.lastSaved
+                return candidate.revisions.lowerBound <= requested && requested <= end
+            }
+            let cause = blocking.map { ": \($0)" } ?? ""
+            throw OperatorError(
+                .notFound,
+                "revision \(requested) of \(series.cluster) cannot be restored\(cause)",
+                at: series.store.place,
+                remedy: "restorable: \(contents.reach(of: lineage))"
+            )
+        }
+        (self.base, self.deltas) = (base, deltas)
+        gap = nil
+    }
+
+    /// All that is saved of a life of the cluster; nil where nothing came after the backup.
+    init?(
+        endOf backup: Backup,
+        in contents: BackupSeries.Contents,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        uploaded: StoredChange?
+    ) throws(OperatorError) {
+        if backup.isAstray == true { return nil }
+        let segments = try series.deltas(after: backup, in: contents, spec)
+        let reached = segments.last?.last ?? backup.revision
+        let lastUploaded = uploaded?.lastRevision(in: backup.lineage)
+        let found = contents.gap(after: reached, in: backup.lineage, uploaded: lastUploaded)
+        if segments.isEmpty, found == nil { return nil }
+        (base, revision, moment) = (backup, reached, nil)
+        (deltas, gap) = (segments, found)
+    }
+
+    /// Refuses a revision whose users and roles nobody has saved. No watch tells of those, so they
+    /// would be as they were when the base was taken (safety rule 25).
+    package func checkUsers(
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup
+    ) throws(OperatorError) {
+        guard let last = deltas.last, let known = base.authRevision else { return }
+        let ring = try spec.keyRing()
+        let delta = try storing { () throws(StoreError) in try series.delta(last, ring) }
+        guard delta.authRevision > known else { return }
+        let were = delta.authRevision < .max ? "were" : "may have been"
+        throw OperatorError(
+            .refused,
+            "users or roles of \(series.cluster) \(were) changed after backup \(base.name) was "
+                + "taken, and revision \(revision) would be restored with those of \(base.time)",
+            at: series.store.place,
+            remedy: "restore a full backup, or accept the old users and roles with `restore "
+                + "--allow-old-users` (spec.restore.allowOldUsers)"
+        )
+    }
+
+    /// For people: when the revision was written, as well as the log knows; nil where it does not.
+    package func written(
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup
+    ) throws(OperatorError) -> String? {
+        guard let last = deltas.last else { return nil }
+        let ring = try spec.keyRing()
+        let times = try storing { () throws(StoreError) in
+            try series.times(of: revision, in: last, ring)
+        }
+        return times.map { "between \($0.notBefore) and \($0.notAfter)" }
+    }
+
+    /// For people: `revision 12`, and for a moment what is known of it and of the next revision.
+    var name: String {
+        if let gap { return "revision \(revision) (\(gap))" }
+        guard let moment else { return "revision \(revision)" }
+        let next = moment.after.map { ", and revision \($0.revision) at \($0.time)" } ?? ""
+        return "revision \(revision) (observed at \(moment.before.time)\(next))"
+    }
+
+    /// Puts the snapshot that there would have been at the revision in the place of the base's.
+    ///
+    /// - Parameters:
+    ///   - path: The file that holds the base's snapshot.
+    ///   - work: A folder for what is needed meanwhile; it is removed.
+    func apply(
+        to path: String,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        in work: String,
+        on disk: any Disk,
+        _ snapshots: any SnapshotTools,
+        tell: (String) -> Void
+    ) async throws(OperatorError) {
+        let ring = try spec.keyRing()
+        // There may be more of them than a command line has room for.
+        let folder = work + "/deltas"
+        try onDisk { () throws(DiskError) in
+            try disk.createDirectory(work)
+            try disk.createDirectory(folder)
+        }
+        var size = try onDisk { () throws(DiskError) in try disk.status(path)?.size ?? 0 }
+        for part in deltas {
+            tell("fetching delta log segments: revision \(part.last) of \(revision)")
+            let content = try storing { () throws(StoreError) in
+                try series.fetch(part, ring)
+            }
+            size += Int64(content.count)
+            try onDisk { [size] () throws(DiskError) in
+                // This part, and then another database with all of them.
+                let needed = Int64(content.count) + size
+                try disk.checkRoom(for: needed, to: "replay the delta log in", folder)
+                try disk.replace("\(folder)/\(part.fileName)", with: content)
+            }
+        }
+        tell("replaying the delta log to revision \(revision)")
+        try await snapshots.rewind(path, folder, to: revision, as: work + "/past.db")
+        try onDisk { () throws(DiskError) in
+            try disk.rename(work + "/past.db", to: path)
+            try disk.removeAll(work)
+            try disk.syncDirectory(path.parent)
+        }
+    }
+}
+
+extension BackupSeries.Contents {
+    /// What one of the cluster's lives can go back to, for people. Between two ranges something is
+    /// missing.
+    package func reach(of lineage: String) -> String {
+        var ranges: [BackupStatus.Recoverable] = []
+        let own = kept.filter { $0.lineage == lineage }.sorted { $0.revision < $1.revision }
+        for backup in own {
+            // What lies within a range adds nothing to it.
+            if let known = ranges.last?.to.revision, backup.revision < known { continue }
+            let begin = BackupStatus.Recoverable.Point(revision: backup.revision, time: backup.time)
+            var range = BackupStatus.Recoverable(from: begin, to: begin)
+            if let known = ranges.last, known.to.revision == backup.revision {
+                range = ranges.removeLast()
+                range.extend(to: backup.revision, backup.time)
+            }
+            if let end = deltas(after: backup).last { range.extend(to: end.last, end.time) }
+            ranges.append(range)
+        }
+        let older = ranges.count > 5 ? ["\(ranges.count - 5) older"] : []
+        return (older + ranges.suffix(5).map(\.description)).joined(separator: ", ")
+    }
+}
+
+extension BackupSeries {
+    /// The segments that follow a backup, without the last one if that is damaged: a writer that
+    /// crashes can leave a partial file in a directory store.
+    fileprivate func deltas(
+        after backup: Backup,
+        in contents: Contents,
+        _ spec: ClusterSpec.Backup
+    ) throws(OperatorError) -> [DeltaObject] {
+        let deltas = contents.deltas(after: backup)
+        guard let last = deltas.last else { return [] }
+        let ring = try spec.keyRing()
+        let isWhole = try storing { () throws(StoreError) in
+            do throws(StoreError) {
+                _ = try content(of: last, ring)
+                return true
+            } catch {
+                guard error.kind == .damaged else { throw error }
+                return false
+            }
+        }
+        return isWhole ? deltas : deltas.dropLast()
+    }
+}

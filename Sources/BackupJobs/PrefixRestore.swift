@@ -1,0 +1,279 @@
+package import Controller
+import EtcdClient
+import EtcdProto
+import FoundationEssentials
+package import Machine
+import NIOPosix
+import Storage
+
+/// Puts the keys that begin with a prefix back to what they were at another moment, as new writes
+/// to the cluster that serves. The usual accident is one prefix.
+package struct PrefixRestore {
+    /// What is to be done with one key; a line of `etcd-member snapshot diff -w json`.
+    package struct Change: Hashable, Sendable, Decodable {
+        /// `+`: it is put back, `~`: it gets its value back, `-`: it was not there and goes.
+        let change: String
+        let key: Data
+        let after: Data?
+        /// When what is there was written; nil: nothing is there.
+        let modRevision: Int64?
+        /// That of the key, now or then. Whoever keeps it alive sees to the key, which goes by
+        /// itself without him: it is neither removed nor put back for ever.
+        let lease: Int64?
+    }
+
+    /// How many keys became what they were, and how many did not.
+    package struct Outcome: Hashable, Sendable {
+        var restored = 0
+        var removed = 0
+        /// Somebody has written or removed them since they were looked at.
+        var changed = 0
+        var leased = 0
+        /// The cluster does not take so much at once any more.
+        var tooLarge = 0
+    }
+
+    /// One `Change` on each line.
+    private let changes: any DiskFile
+    private let cluster: ClusterDirectory
+    private let endpoint: String
+
+    /// Looks at what is there, and finds out what has to change. Nothing is written.
+    ///
+    /// - Parameters:
+    ///   - prefix: Not empty.
+    ///   - folder: For what is needed meanwhile; it may be gone when this has returned.
+    package init(
+        of cluster: ClusterDirectory,
+        to past: PastSnapshot,
+        prefix: String,
+        in folder: String,
+        tell: (String) -> Void
+    ) async throws(OperatorError) {
+        self.cluster = cluster
+        let present = try PresentSnapshot(of: cluster)
+        let (now, then) = (folder + "/now.db", folder + "/then.db")
+        // First, for the store may take its time: what is written after the other copy stays.
+        try await past.write(to: then, tell: tell)
+        endpoint = try await present.write(to: now, tell: tell)
+        tell("comparing keys")
+        let reader = try SnapshotReader(memberBinary: nil)
+        changes = try await reader.difference(now, then, prefix: prefix, asJSON: true)
+        if let removed = try countOfRemovals() {
+            let revision = try await reader.facts(of: now).hashRevision
+            try await refuseToEmpty(prefix, removed, at: revision)
+        }
+    }
+
+    /// How many keys were not there then; nil where none of them goes, or another one was there.
+    private func countOfRemovals() throws(OperatorError) -> Int64? {
+        var (count, removesAny) = (Int64(0), false)
+        var reader = reader()
+        while let change = try reader.next() {
+            guard change.after == nil else { return nil }
+            count += 1
+            removesAny = removesAny || !change.isLeased
+        }
+        return removesAny ? count : nil
+    }
+
+    /// Nothing was there then: more likely the moment or the prefix is not the one that was meant.
+    private func refuseToEmpty(
+        _ prefix: String,
+        _ removed: Int64,
+        at revision: Int64
+    ) async throws(OperatorError) {
+        var request = RangeRequest()
+        request.key = Data(prefix.utf8)
+        // No text ends with the last byte that there is.
+        request.rangeEnd = Data(prefix.utf8.dropLast() + prefix.utf8.suffix(1).map { $0 + 1 })
+        request.revision = revision
+        request.countOnly = true
+        let client = client()
+        let count: Int64
+        do throws(EtcdClientError) {
+            count = try await client.range(request).count
+        } catch {
+            throw OperatorError(.member, "\(error)", remedy: "try again")
+        }
+        await client.close()
+        guard removed < count else {
+            throw OperatorError(
+                .refused,
+                "no key had prefix \(prefix) at that point in time, so the restore would only "
+                    + "delete keys (\(removed))",
+                remedy: "to delete them, use `etcdctl del --prefix`"
+            )
+        }
+    }
+
+    /// Every change, in the order of keys.
+    package func reader() -> ChangeReader { ChangeReader(changes) }
+
+    /// Writes all of them, some at a time. A key that somebody has written since stays as it is.
+    package func apply(tell: (String) -> Void) async throws(OperatorError) -> Outcome {
+        let client = client()
+        var outcome = Outcome()
+        var reader = reader()
+        while let group = try nextGroup(&reader, &outcome) {
+            try await put(group, client, &outcome)
+            tell("\(outcome)")
+        }
+        await client.close()
+        return outcome
+    }
+
+    /// Together if that can be, otherwise each by itself.
+    private func put(
+        _ group: [Change],
+        _ client: EtcdClient,
+        _ outcome: inout Outcome
+    ) async throws(OperatorError) {
+        switch try await write(group, client) {
+        case .done: outcome.count(group)
+        case .outdated where group.count == 1: outcome.changed += 1
+        case .tooLarge where group.count == 1: outcome.tooLarge += 1
+        case .outdated, .tooLarge:
+            for change in group { try await put([change], client, &outcome) }
+        }
+    }
+
+    private func client() -> EtcdClient {
+        EtcdClient(endpoint: endpoint, group: MultiThreadedEventLoopGroup.singleton) {
+            [cluster] in try cluster.user()
+        }
+    }
+
+    /// What goes into one transaction; nil at the end.
+    private func nextGroup(
+        _ reader: inout ChangeReader,
+        _ outcome: inout Outcome
+    ) throws(OperatorError) -> [Change]? {
+        var group: [Change] = []
+        var size = 0
+        while group.count < PrefixRestore.mostOperations, size < PrefixRestore.mostBytes,
+            let change = try reader.next()
+        {
+            guard !change.isLeased else {
+                outcome.leased += 1
+                continue
+            }
+            group.append(change)
+            size += 2 * change.key.count + (change.after?.count ?? 0)
+        }
+        return group.isEmpty ? nil : group
+    }
+
+    /// etcd takes 128 in one transaction, and 1.5 MiB, unless it is told otherwise.
+    private static let mostOperations = 100
+    private static let mostBytes = 1 << 18
+
+    /// What came of a transaction. Either all of it is written or nothing.
+    private enum Answer {
+        case done
+        /// One of the keys was written since.
+        case outdated
+        /// It is more than the member takes at once.
+        case tooLarge
+    }
+
+    private func write(
+        _ group: [Change],
+        _ client: EtcdClient
+    ) async throws(OperatorError) -> Answer {
+        var request = TxnRequest()
+        for change in group {
+            var compare = Compare()
+            compare.key = change.key
+            (compare.target, compare.result) = (.mod, .equal)
+            // That of a key that is not there is 0.
+            compare.modRevision = change.modRevision ?? 0
+            request.compare.append(compare)
+            var operation = RequestOp()
+            if let value = change.after {
+                operation.requestPut.key = change.key
+                operation.requestPut.value = value
+            } else {
+                operation.requestDeleteRange.key = change.key
+            }
+            request.success.append(operation)
+        }
+        do throws(EtcdClientError) {
+            return try await client.txn(request).succeeded ? .done : .outdated
+        } catch {
+            let text = "\(error.status)"
+            let limits = ["request is too large", "too many operations", "message larger than max"]
+            if limits.contains(where: { text.contains($0) }) { return .tooLarge }
+            throw OperatorError(
+                .member,
+                "some keys were not restored: \(error)",
+                remedy: "run the command again to restore the rest"
+            )
+        }
+    }
+}
+
+/// Reads changes from a file that has one on each line.
+package struct ChangeReader {
+    private let file: any DiskFile
+    private var offset: Int64 = 0
+    private var rest: ArraySlice<UInt8> = []
+
+    fileprivate init(_ file: any DiskFile) {
+        self.file = file
+    }
+
+    /// The next one; nil at the end.
+    package mutating func next() throws(OperatorError) -> PrefixRestore.Change? {
+        while true {
+            if let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
+                let line = rest[..<end]
+                rest = rest[(end + 1)...]
+                guard let change = try? JSON.decode(PrefixRestore.Change.self, from: line) else {
+                    let text = String(decoding: line.prefix(300), as: UTF8.self)
+                    throw OperatorError(.process, "cannot parse the snapshot diff: \(text)")
+                }
+                return change
+            }
+            let start = offset
+            let piece = try onDisk { [file] () throws(DiskError) in
+                try file.read(at: start, count: 1 << 20)
+            }
+            if piece.isEmpty { return nil }
+            offset += Int64(piece.count)
+            rest = ArraySlice(Array(rest) + piece)
+        }
+    }
+}
+
+extension PrefixRestore.Change {
+    fileprivate var isLeased: Bool { lease ?? 0 != 0 }
+}
+
+extension PrefixRestore.Change: CustomStringConvertible {
+    /// On one line, and without orders to a terminal.
+    package var description: String {
+        let name = String(decoding: key, as: UTF8.self).debugDescription.dropFirst().dropLast()
+        return "\(change) \(name)\(isLeased ? " (skipped: has or had a lease)" : "")"
+    }
+}
+
+extension PrefixRestore.Outcome {
+    fileprivate mutating func count(_ group: [PrefixRestore.Change]) {
+        for change in group {
+            if change.after == nil { removed += 1 } else { restored += 1 }
+        }
+    }
+}
+
+extension PrefixRestore.Outcome: CustomStringConvertible {
+    /// `restored: 12, deleted: 1, skipped: 2 modified concurrently, 3 with a lease`
+    package var description: String {
+        var left: [String] = []
+        if changed > 0 { left.append("\(changed) modified concurrently") }
+        if leased > 0 { left.append("\(leased) with a lease") }
+        if tooLarge > 0 { left.append("\(tooLarge) larger than spec.settings.maxRequestBytes") }
+        let rest = left.isEmpty ? "" : ", skipped: " + left.joined(separator: ", ")
+        return "restored: \(restored), deleted: \(removed)\(rest)"
+    }
+}

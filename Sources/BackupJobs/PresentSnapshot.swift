@@ -1,0 +1,48 @@
+package import Controller
+package import Machine
+import MemberClient
+import NIOPosix
+import Planning
+import Storage
+
+/// What a cluster holds now, as the member has it that has least to do.
+package struct PresentSnapshot {
+    private let cluster: ClusterDirectory
+    private let record: ClusterRecord
+
+    package init(of cluster: ClusterDirectory) throws(OperatorError) {
+        guard let record = try cluster.record(), record.phase == .bootstrapped else {
+            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
+        }
+        self.cluster = cluster
+        self.record = record
+    }
+
+    /// Writes it as the snapshot file that etcd's own programs read. Returns that member's client
+    /// URL.
+    ///
+    /// - Parameter path: A file that does not exist. After a failure there is none.
+    package func write(
+        to path: String,
+        tell: (String) -> Void
+    ) async throws(OperatorError) -> String {
+        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        let source = try await BackupSource.choose(of: record, members)
+        await members.close()
+        let disk = FileDisk()
+        let folder = Path.parent(of: path)
+        let copy = try onDisk { () throws(DiskError) in
+            try disk.checkRoom(for: source.dbSize, to: "save a snapshot in", folder)
+            return try disk.open(path, .create)
+        }
+        defer { copy.close() }
+        do throws(OperatorError) {
+            _ = try await source.copy(to: copy, members, tell: tell)
+        } catch {
+            // Half of it would look like all.
+            try? disk.remove(path)
+            throw error
+        }
+        return source.url
+    }
+}

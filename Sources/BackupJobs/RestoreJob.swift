@@ -1,0 +1,408 @@
+import Backup
+package import ClusterAPI
+package import Controller
+package import Machine
+import MemberClient
+import NIOPosix
+package import Planning
+import Storage
+
+/// Fetches the snapshot that a restore begins with, and finds out that it is whole, while the
+/// members serve on.
+///
+/// It is a program of its own, as `BackupJob` is. What it leaves is `restore/state.json`.
+package struct RestoreJob: Sendable {
+    private let state: StateDirectory
+    private let cluster: ClusterDirectory
+    private let clocks: Clocks
+    private let tools: any RecoveryTools
+    private let programs: any ProgramStore
+    private let snapshots: any SnapshotTools
+    private let endLeftOvers: EndLeftOvers
+    private let pace = Pace()
+
+    /// Ends the processes that one which is gone has left, with data below a folder.
+    package typealias EndLeftOvers =
+        @Sendable (_ folder: String) async throws(OperatorError) -> Void
+
+    package init(
+        of cluster: ClusterName,
+        in state: StateDirectory,
+        clocks: Clocks,
+        tools: any RecoveryTools,
+        programs: any ProgramStore,
+        snapshots: any SnapshotTools,
+        endLeftOvers: @escaping EndLeftOvers = { _ in }
+    ) {
+        self.state = state
+        self.cluster = state.cluster(cluster)
+        self.clocks = clocks
+        self.tools = tools
+        self.programs = programs
+        self.snapshots = snapshots
+        self.endLeftOvers = endLeftOvers
+    }
+
+    /// - Parameter memberBinary: Nil: `etcd-member` beside this program.
+    package init(
+        of cluster: ClusterName,
+        in state: StateDirectory,
+        memberBinary: String?
+    ) throws(OperatorError) {
+        let events = try FileEvents()
+        let programs = MemberProgram(
+            folder: state.root + "/bin",
+            embedded: memberBinary,
+            on: state.disk,
+            events: events
+        )
+        let tools = MemberTools(
+            events: events,
+            programs: programs,
+            members: EtcdMembers(group: MultiThreadedEventLoopGroup.singleton),
+            disk: state.disk
+        )
+        self.init(
+            of: cluster,
+            in: state,
+            clocks: .machine,
+            tools: tools,
+            programs: programs,
+            snapshots: try SnapshotReader(memberBinary: memberBinary),
+            endLeftOvers: { folder throws(OperatorError) in
+                try await LocalRuntime.endLeftOvers(below: folder, of: state)
+            }
+        )
+    }
+
+    private var place: WorkPlace { cluster.restorePlace }
+
+    package func run(_ wanted: ClusterSpec.Restore) async throws(OperatorError) {
+        let lock = try place.hold("another process is already preparing a restore")
+        defer { lock.release() }
+        var prepared = PreparedRestore(wanted, tried: clocks.wallNow())
+        let last = cluster.preparedRestore()
+        if let last, last.answers(wanted),
+            // What failed when data was lost before says nothing about this time.
+            prepared.tried.since(last.tried) < .seconds(3600)
+        {
+            prepared.failures = last.failures
+        }
+        do throws(OperatorError) {
+            try await fetch(wanted, &prepared)
+            try save(prepared)
+        } catch {
+            drop(prepared)
+            prepared.failure = error.description
+            // A spec edit restarts the backoff.
+            if last?.generation != prepared.generation { prepared.failures = 0 }
+            prepared.failures += 1
+            try save(prepared)
+            throw error
+        }
+    }
+
+    /// Removes what a try has fetched that failed: members need the room, and nobody may ask for
+    /// another. What its tools have said stays.
+    private func drop(_ prepared: PreparedRestore) {
+        let work = ["deltas", "download", "past.db", "past.db.part"].map { "work/\($0)" }
+        for name in ["snapshot-\(prepared.tried.fileName).db"] + work {
+            try? cluster.disk.removeAll("\(place.path)/\(name)")
+        }
+    }
+
+    private func save(_ prepared: PreparedRestore) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            try cluster.disk.replace(place.path + "/state.json", with: StateFile.encode(prepared))
+        }
+    }
+
+    private func fetch(
+        _ wanted: ClusterSpec.Restore,
+        _ prepared: inout PreparedRestore
+    ) async throws(OperatorError) {
+        let record = try cluster.record()
+        prepared.generation = record?.accepted.metadata.generation
+        place.tell("locating the restore source")
+        let (source, past) = try RestoreSearch(state, cluster).source(of: wanted, record)
+        if case .nothing = source { return }
+        prepared.past = past
+        // An etcd that an earlier try has left may still use its copy (safety rule 12).
+        try await endLeftOvers(place.path)
+        try clean(of: record)
+        let name = "snapshot-\(prepared.tried.fileName).db"
+        let path = "\(place.path)/\(name)"
+        var expected: UInt32?
+        switch source {
+        case .nothing: return
+        case .data(let data):
+            prepared.source = data
+            prepared.hasHash = try await salvage(data, record, to: path)
+        case .file(let file):
+            prepared.source = file
+            place.tell("copying \(file)")
+            prepared.hasHash = try extract(file, named: file, to: path)
+        case .web(let file):
+            prepared.source = file.place
+            prepared.hasHash = try download(file, to: path)
+        case .backup(let backup, let series, let spec, _):
+            prepared.source = "backup \(backup.name)"
+            prepared.backup = backup.name
+            prepared.asOf = backup.time
+            prepared.hasHash = try fetch(backup, series, spec, to: path)
+            expected = backup.hash
+        }
+        place.tell("checking \(prepared.source)")
+        var facts = try await snapshots.facts(of: path)
+        if let expected, expected != facts.hash {
+            throw OperatorError(
+                .damaged,
+                "\(prepared.source) does not match the hash in its manifest"
+            )
+        }
+        if case .backup(let backup, let series, let spec, let target?) = source {
+            let work = place.path + "/work"
+            try await target.apply(to: path, series, spec, in: work, on: cluster.disk, snapshots) {
+                place.tell($0)
+            }
+            facts = try await snapshots.facts(of: path)
+            prepared.source = "\(target.name), based on \(backup.name)"
+        }
+        try await checkEngine(canServe: path, prepared)
+        prepared.revision = facts.hashRevision
+        prepared.snapshot = "restore/\(name)"
+    }
+
+    /// Refuses a snapshot that the engine would serve without authentication, or could not open.
+    private func checkEngine(
+        canServe path: String,
+        _ prepared: PreparedRestore
+    ) async throws(OperatorError) {
+        let traits = try await tools.traits(of: path)
+        // The spec may have changed during the download.
+        guard traits.isAuthEnabled || traits.needsRecentEngine, let record = try cluster.record()
+        else { return }
+        let spec = record.accepted.spec
+        // A recovery in progress continues with the survivor's copy of the same data, so refusing
+        // the newer writes in the store would only lose them.
+        if record.recovery == nil || RestoreOrigin(id: prepared.id) != .dataLoss {
+            try traits.checkAuthentication(of: prepared.source, spec, record)
+        }
+        guard traits.needsRecentEngine else { return }
+        // The first restored member runs the binary of any one of the present members.
+        var binaries: [String] = []
+        for member in record.members {
+            guard let launch = member.lastGood ?? member.launch else { continue }
+            binaries.append(try programs.path(of: launch, in: record))
+        }
+        if binaries.isEmpty { binaries = [programs.path(of: spec.engine)] }
+        for binary in binaries {
+            let engine = try await programs.version(of: binary)
+            try traits.checkVersion(of: prepared.source, engine: engine)
+        }
+    }
+
+    /// Removes what earlier tries have left. A restore may begin at any moment with what was
+    /// fetched before: that stays.
+    private func clean(of record: ClusterRecord?) throws(OperatorError) {
+        try DataClaim(data: place.path + "/work/data", on: cluster.disk).release()
+        let used = [cluster.preparedRestore(), record?.recovery?.restore]
+            .compactMap { $0?.snapshot.split(separator: "/").last }
+        try onDisk { () throws(DiskError) in
+            for old in try cluster.disk.list(place.path)
+            where old.hasPrefix("snapshot") && !used.contains(where: old.hasPrefix) {
+                try cluster.disk.remove("\(place.path)/\(old)")
+            }
+            try cluster.disk.removeAll(place.path + "/work")
+        }
+    }
+
+    private func open(_ path: String, _ mode: OpenMode) throws(OperatorError) -> any DiskFile {
+        try onDisk { () throws(DiskError) in try cluster.disk.open(path, mode) }
+    }
+
+    /// Fetches a backup from its store. Returns whether the snapshot has its checksum.
+    private func fetch(
+        _ backup: Backup,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        to path: String
+    ) throws(OperatorError) -> Bool {
+        let target = try open(path, .create)
+        defer { target.close() }
+        let ring = try spec.keyRing()
+        try onDisk { () throws(DiskError) in try checkRoom(toCome: 2 * backup.snapshot.size) }
+        do throws(OperatorError) {
+            try storing { () throws(StoreError) in
+                try series.fetch(backup, ring, to: target) { done in
+                    tell("fetching \(backup.name)", done, of: backup.object.size)
+                }
+            }
+        } catch {
+            // The store records the damage, so that `latest` skips this backup next time.
+            if error.code == .damaged {
+                place.tell("rereading \(backup.name) to confirm that it is damaged")
+                _ = try? series.verify(backup, in: BackupSeries.Contents(), ring)
+            }
+            throw error
+        }
+        return try SnapshotTrailer.isThere(in: target, isRight: true)
+    }
+
+    /// Downloads and decompresses a snapshot. Returns whether it has its checksum.
+    private func download(_ file: WebFile, to path: String) throws(OperatorError) -> Bool {
+        let work = place.path + "/work"
+        let received = work + "/download"
+        try onDisk { () throws(DiskError) in try cluster.disk.createDirectory(work) }
+        let target = try open(received, .create)
+        defer { target.close() }
+        try storing { () throws(StoreError) in
+            var checked: Int64 = 0
+            try file.fetch(to: target) { size throws(StoreError) in
+                // The total size is unknown.
+                if size - checked >= 64 << 20 {
+                    checked = size
+                    do throws(DiskError) {
+                        try checkRoom(toCome: size)
+                    } catch {
+                        throw StoreError(error)
+                    }
+                }
+                tell("downloading", size)
+            }
+        }
+        guard try SnapshotInput(target, named: file.place).isCompressed else {
+            try onDisk { () throws(DiskError) in try cluster.disk.rename(received, to: path) }
+            return try SnapshotTrailer.isThere(in: target, named: file.place)
+        }
+        let hasHash = try extract(received, named: file.place, to: path)
+        try onDisk { () throws(DiskError) in try cluster.disk.remove(received) }
+        return hasHash
+    }
+
+    private func tell(_ what: String, _ done: Int64, of total: Int64? = nil) {
+        if let text = pace.text(what, done, of: total) { place.tell(text) }
+    }
+
+    /// Copies a snapshot file, decompressing it if needed. Returns whether it has its checksum.
+    private func extract(
+        _ source: String,
+        named name: String,
+        to path: String
+    ) throws(OperatorError) -> Bool {
+        let file = try open(source, .read)
+        defer { file.close() }
+        let input = try SnapshotInput(file, named: name)
+        let size = try onDisk { () throws(DiskError) in try file.size() }
+        let target = try open(path, .create)
+        defer { target.close() }
+        try input.extract(to: target) { written throws(DiskError) in
+            // The snapshot and the member that is built from it each take at least this much.
+            let least = max(size, written)
+            try checkRoom(toCome: 2 * least - written)
+            if input.isCompressed { tell("decompressing", written) }
+        }
+        try onDisk { () throws(DiskError) in try target.sync() }
+        return try SnapshotTrailer.isThere(in: target, named: name)
+    }
+
+    /// Makes a snapshot of all that a member's data directory holds, which stays as it is. Returns
+    /// whether the snapshot has its checksum.
+    private func salvage(
+        _ data: String,
+        _ record: ClusterRecord?,
+        to path: String
+    ) async throws(OperatorError) -> Bool {
+        place.tell("copying \(data)")
+        let claim = try DataClaim(data: data, on: cluster.disk)
+        defer { claim.release() }
+        let work = place.path + "/work"
+        defer { try? cluster.disk.removeAll(work + "/data") }
+        do throws(DiskError) {
+            try checkRoom(toCome: 3 * (try cluster.disk.size(of: data)))
+            try await cluster.disk.copy(data, to: work + "/data")
+        } catch {
+            throw OperatorError(state: error)
+        }
+        place.tell("creating a snapshot from \(data)")
+        let copy = SurvivorCopy(
+            folder: work,
+            data: work + "/data",
+            name: cluster.name.name,
+            etcd: try etcd(for: data, record)
+        )
+        let salvaged = try await tools.salvage(copy)
+        try onDisk { () throws(DiskError) in
+            try cluster.disk.rename(salvaged.snapshot, to: path)
+            try cluster.disk.removeAll(work)
+            try cluster.disk.syncDirectory(place.path)
+        }
+        return salvaged.hasHash
+    }
+
+    /// The program that can read what a member has stored; nil for one of ours.
+    private func etcd(for data: String, _ record: ClusterRecord?) throws(OperatorError) -> String? {
+        let database = data + "/member/snap/db"
+        let isEtcd = try onDisk { () throws(DiskError) in try cluster.disk.status(database) != nil }
+        guard isEtcd else { return nil }
+        let launches = record?.members.compactMap { $0.lastGood ?? $0.launch } ?? []
+        if let record, let launch = launches.first(where: { !$0.isEmbedded }) {
+            return try programs.path(of: launch, in: record)
+        }
+        if case .etcd(_, let binary)? = try cluster.resource()?.spec.engine {
+            return findProgram(binary) ?? binary
+        }
+        throw OperatorError(
+            .refused,
+            "the data directory was written by etcd, but this cluster has no etcd binary",
+            at: data,
+            remedy: "restore from its database file instead: \(database)"
+        )
+    }
+
+    /// Bytes that are still to come, and what saves the present data. To find that out once all
+    /// members are stopped would be too late.
+    private func checkRoom(toCome size: Int64) throws(DiskError) {
+        var largest: Int64 = 0
+        // A recovery that waits for this has saved it already.
+        if (try? cluster.record())?.recovery?.salvaged == nil {
+            for data in try memberData() where try cluster.disk.status(data) != nil {
+                largest = max(largest, try cluster.disk.size(of: data))
+            }
+        }
+        try cluster.disk.checkRoom(for: size + 3 * largest, to: "restore in", cluster.path)
+    }
+
+    private func memberData() throws(DiskError) -> [String] {
+        let folder = cluster.path + "/members"
+        guard try cluster.disk.status(folder) != nil else { return [] }
+        return try cluster.disk.list(folder).filter { !$0.hasPrefix(".") }
+            .map { "\(folder)/\($0)/data" }
+    }
+}
+
+extension ClusterDirectory {
+    /// Where restores are prepared.
+    package var restorePlace: WorkPlace { WorkPlace(path: path + "/restore", disk: disk) }
+
+    /// Removes what was fetched for a restore, unless somebody is at it.
+    package func dropPreparedRestore() throws(OperatorError) {
+        // A restore that has just ended has removed it all, and nobody waits for one that goes on.
+        guard preparedRestore() != nil, restorePlace.underWay() == nil else { return }
+        try onDisk { () throws(DiskError) in
+            guard let lock = try restorePlace.enter() else { return }
+            defer { lock.release() }
+            // Without this nobody looks for the rest.
+            try disk.remove(restorePlace.path + "/state.json")
+            for name in try disk.list(restorePlace.path) where name.hasPrefix("snapshot") {
+                try disk.remove("\(restorePlace.path)/\(name)")
+            }
+            try disk.removeAll(restorePlace.path + "/work")
+        }
+    }
+
+    /// What was fetched for a restore last. One that cannot be read is fetched again.
+    package func preparedRestore() -> PreparedRestore? {
+        try? StateFile.load(PreparedRestore.self, at: path + "/restore/state.json", on: disk)
+    }
+}

@@ -1,0 +1,287 @@
+import Backup
+import ClusterAPI
+import Controller
+import Machine
+import Planning
+import Storage
+
+/// What a restore goes on from.
+enum RestoreSource {
+    /// A new cluster has no past.
+    case nothing
+    case file(String)
+    /// What a member has stored.
+    case data(String)
+    case web(WebFile)
+    /// With the spec by which it is found and opened.
+    case backup(Backup, BackupSeries, ClusterSpec.Backup, LogTarget?)
+
+    /// A snapshot file, a member's directory or its data directory.
+    init(path: String, on disk: any Disk) throws(OperatorError) {
+        self = try onDisk { () throws(DiskError) -> RestoreSource in
+            guard try disk.status(path)?.isDirectory == true else { return .file(path) }
+            let isMember = try disk.status(path + "/data")?.isDirectory == true
+            let data = isMember ? path + "/data" : path
+            // Any other directory would be copied in full before it is found to be unusable.
+            guard try disk.status(data + "/member/wal")?.isDirectory == true else {
+                let reason = "not a member data directory"
+                throw DiskError(.notFound, "restore from", data, reason: reason)
+            }
+            return .data(data)
+        }
+    }
+}
+
+/// Finds out what a restore goes on from, in the cluster's own store or somewhere else.
+struct RestoreSearch {
+    private let state: StateDirectory
+    private let cluster: ClusterDirectory
+
+    init(_ state: StateDirectory, _ cluster: ClusterDirectory) {
+        self.state = state
+        self.cluster = cluster
+    }
+
+    /// What is wanted, or what the store tells of an earlier life of the cluster.
+    ///
+    /// - Parameter record: Nil where the cluster has none.
+    /// - Returns: With what the store tells of the cluster's own lives; nil where nobody asked it,
+    ///   or there was none.
+    func source(
+        of wanted: ClusterSpec.Restore,
+        _ record: ClusterRecord?
+    ) throws(OperatorError) -> (RestoreSource, FormerLives?) {
+        var past: FormerLives?
+        if let record, record.phase == .planned, try spec().store.isThere {
+            do throws(OperatorError) {
+                let series = try BackupSeries(of: cluster.name, spec())
+                let contents = try storing { () throws(StoreError) in
+                    try series.contents(without: record.predecessors ?? [])
+                }
+                past = contents.present.last.map { FormerLives(of: $0, in: contents) }
+                let heritage = try heritage(of: record, wanted, in: contents, series)
+                if let heritage { return heritage }
+            } catch {
+                guard [.store, .damaged].contains(error.code), let file = wanted.file else {
+                    throw error
+                }
+                throw OperatorError(
+                    .store,
+                    "cannot determine whether restore \(wanted.id) has already run: \(error)",
+                    remedy: "alternatively, remove spec.backup.store until the cluster has been "
+                        + "restored from \(file)"
+                )
+            }
+            if RestoreOrigin(id: wanted.id) == .earlierCluster { return (.nothing, nil) }
+        }
+        let saved = wanted.file.flatMap { file in
+            record?.restores?.first { cluster.backups.safetyPath(of: $0.id) == file }
+        }
+        if let saved, let stored = try cluster.saved(before: saved)?.backup {
+            return try backup(stored, wanted)
+        }
+        if let url = wanted.url { return (.web(WebFile(url, pause: sleep(for:))), past) }
+        guard let file = wanted.file else {
+            let (source, own) = try backup(wanted.backup ?? "", wanted)
+            return (source, own ?? past)
+        }
+        return (try RestoreSource(path: file, on: cluster.disk), past)
+    }
+
+    /// The newest backup of a cluster of this name whose files are all lost here, if the restore
+    /// that is wanted was carried out in its life or nobody has asked for any: what came after that
+    /// must not be lost as well (safety rules 1 and 11).
+    private func heritage(
+        of record: ClusterRecord,
+        _ wanted: ClusterSpec.Restore,
+        in contents: BackupSeries.Contents,
+        _ series: BackupSeries
+    ) throws(OperatorError) -> (RestoreSource, FormerLives?)? {
+        let past = contents.present
+        let isAsked = RestoreOrigin(id: wanted.id) != .earlierCluster
+        let last = isAsked ? past.last { $0.hasSeen(wanted.id) } : past.last
+        // The newest backup holds the latest data and lists the restores that have run. Naming one
+        // of the cluster's own backups stays possible, as the way around an unreadable one.
+        if last != nil || wanted.backup == nil || wanted.cluster != nil {
+            try series.checkReadable("latest", in: contents, of: nil)
+        }
+        guard let last else {
+            // Rule 1: its manifest tells that the restore was carried out, whatever its data is.
+            if isAsked, let damaged = contents.damaged.last(where: { $0.hasSeen(wanted.id) }) {
+                throw unclear("backup \(damaged.name) is damaged", series, wanted)
+            }
+            if !isAsked, let (name, problem) = contents.problems.min(by: { $0.key < $1.key }) {
+                throw unclear("backup \(name) cannot be used: \(problem)", series, wanted)
+            }
+            return nil
+        }
+        let policy = record.accepted.spec.healing.dataLoss.policy
+        guard policy == .automatic else {
+            throw unclear("spec.healing.dataLoss.policy is \(policy.rawValue)", series, wanted)
+        }
+        let writer = try storing { () throws(StoreError) in try series.writer(of: last) }
+        guard WriterPlace(writer)?.isLike(cluster.writerPlace) == true else {
+            let why = "they were taken on another machine or from another state directory"
+            throw unclear(why, series, wanted)
+        }
+        let spec = try spec()
+        let target = try LogTarget(endOf: last, in: contents, series, spec, uploaded: nil)
+        return (.backup(last, series, spec, target), FormerLives(of: last, in: contents))
+    }
+
+    /// Whether to begin with a backup or with nothing is not for the operator to say.
+    private func unclear(
+        _ why: String,
+        _ series: BackupSeries,
+        _ wanted: ClusterSpec.Restore
+    ) -> OperatorError {
+        let past = "found existing backups of a cluster named \(series.cluster)"
+        let (what, other) =
+            if RestoreOrigin(id: wanted.id) == .earlierCluster {
+                (past, "set spec.healing.dataLoss.policy to Never to start empty")
+            } else {
+                (
+                    "\(past), which had already run restore \(wanted.id)",
+                    "give this restore a different id"
+                )
+            }
+        return OperatorError(
+            .refused,
+            "\(what), and \(why)",
+            at: series.store.place,
+            remedy: "restore the newest backup with `etcd-operator restore "
+                + "\(series.cluster.argument)`, or \(other)"
+        )
+    }
+
+    private func spec() throws(OperatorError) -> ClusterSpec.Backup {
+        guard let spec = try cluster.resource()?.spec.backup else {
+            throw OperatorError(.notFound, "cluster \(cluster.name) not found")
+        }
+        return spec
+    }
+
+    /// A backup by its name or `latest`, of this cluster or another.
+    private func backup(
+        _ name: String,
+        _ wanted: ClusterSpec.Restore
+    ) throws(OperatorError) -> (RestoreSource, FormerLives?) {
+        let other = wanted.cluster
+        var owner = cluster.name
+        var spec = try spec()
+        if let other {
+            let parts = other.split(separator: "/").map(String.init)
+            let namespace = parts.count == 2 ? parts[0] : owner.namespace
+            owner = ClusterName(namespace: namespace, name: parts.last ?? other)
+            // Where it is not known here its backups may be where this one's are.
+            let its = try state.cluster(owner).resource()?.spec.backup
+            if let its, its.store.isThere { spec = its }
+        }
+        var series = try BackupSeries(of: owner, spec)
+        let isMoment = name == "latest" || wanted.time != nil || wanted.revision != nil
+        if other == nil, isMoment {
+            var isStored = false
+            do throws(OperatorError) {
+                isStored = try storeLog(in: series)
+            } catch {
+                // It may be full, or take nothing any more, and have all the rest.
+                guard error.code == .store else { throw error }
+            }
+            if !isStored { series = try BackupSeries(of: owner, spec, with: cluster) }
+        }
+        let uploaded = state.cluster(owner).lastUpload(to: spec)
+        let contents = try storing { () throws(StoreError) in try series.contents() }
+        let uid = other == nil ? try cluster.record()?.uid : nil
+        try series.checkReadable(wanted, in: contents, of: uid)
+        guard let backup = contents.backup(name, of: uid) else {
+            let why = contents.problems[name].map { "cannot be used: \($0)" } ?? "not found"
+            throw OperatorError(
+                .notFound,
+                "backup \(name) of \(series.cluster) \(why)",
+                at: series.store.place,
+                remedy:
+                    "list the backups with `etcd-operator backup list \(series.cluster.argument)`"
+            )
+        }
+        // Nobody has asked for this restore, so nobody has said that a namesake's will do.
+        if RestoreOrigin(id: wanted.id) == .dataLoss, backup.uid != uid {
+            let what = "\(series.store.place) has no backup of this cluster, only of others with "
+            throw OperatorError(
+                .notFound,
+                what + "the same name",
+                remedy:
+                    "choose one with `etcd-operator restore \(series.cluster.argument) --to BACKUP`"
+            )
+        }
+        let past = other == nil ? FormerLives(of: backup, in: contents) : nil
+        let log = LogDirectory(of: cluster.backups).observation()
+        let isAstray =
+            log?.isAstray == true && log?.incarnation == backup.incarnation
+            && backup.time > log?.time ?? backup.time
+        if other == nil, isAstray, wanted.time == nil, wanted.revision == nil {
+            // What the log tells of came after another history than this backup's.
+            return (.backup(backup, series, spec, nil), past)
+        }
+        let target = try LogTarget(
+            wanted,
+            near: backup,
+            in: contents,
+            series,
+            spec,
+            uploaded: uploaded,
+            known: { other == nil ? cluster.logTime(of: $0, in: contents) : nil }
+        )
+        guard let target else { return (.backup(backup, series, spec, nil), past) }
+        // Where all data is lost there is nobody to ask, and old users are better than none.
+        if wanted.allowsOldUsers != true, RestoreOrigin(id: wanted.id) != .dataLoss {
+            try target.checkUsers(series, spec)
+        }
+        return (.backup(target.base, series, spec, target), past)
+    }
+
+    /// Brings into the store what changed last and waits for it on this machine. Whoever saves
+    /// changes ends with the members, and would store that only once the cluster has gone on
+    /// without it.
+    ///
+    /// - Returns: False: somebody saves changes still, and does it himself, unless the store is in
+    ///   his way.
+    private func storeLog(in series: BackupSeries) throws(OperatorError) -> Bool {
+        let log = LogDirectory(of: cluster.backups)
+        if try onDisk({ () throws(DiskError) in try log.waiting().isEmpty }) { return true }
+        let lock = try onDisk { () throws(DiskError) in try log.place.enter() }
+        guard let lock else { return false }
+        defer { lock.release() }
+        if let fence = cluster.backups.memory().fence {
+            let isOurs = try storing { () throws(StoreError) in
+                try series.admits(fence)
+            }
+            if !isOurs { return true }
+        }
+        let ring = try spec().keyRing()
+        for part in try onDisk({ () throws(DiskError) in try log.waiting() }) {
+            cluster.restorePlace.tell("storing delta log segments up to revision \(part.last)")
+            let packed = try onDisk { () throws(DiskError) in try log.packed(part) }
+            let sealed = part.sealed(packed, ring, of: cluster.name)
+            try storing { () throws(StoreError) in try series.add(sealed.part, sealed.packed) }
+            try onDisk { () throws(DiskError) in try log.remove(part) }
+        }
+        return true
+    }
+}
+
+extension Backup {
+    fileprivate func hasSeen(_ restore: String) -> Bool { restores?.contains(restore) ?? false }
+}
+
+extension FormerLives {
+    fileprivate init(of backup: Backup, in contents: BackupSeries.Contents) {
+        // The manifests of those whose data is damaged are right.
+        let all = contents.backups + contents.damaged
+        let same = all.filter { $0.uid == backup.uid && contents.deleted[$0.name] == nil }
+        self.init(
+            uids: Set(all.map(\.uid)).sorted(),
+            restores: Set(same.flatMap { $0.restores ?? [] }).sorted(),
+            revision: all.map(\.revision).max() ?? 0
+        )
+    }
+}

@@ -1,0 +1,75 @@
+import Controller
+import Crypto
+import Machine
+import Storage
+
+/// The SHA-256 at the end of etcd's snapshot files, over all that is before it.
+enum SnapshotTrailer {
+    private static let bytes: Int64 = 32
+    /// A database is made of pages, and every size of a page is a multiple of this.
+    private static let pageUnit: Int64 = 512
+
+    /// True when the file ends with it, false for a copied database, which has none.
+    ///
+    /// - Parameters:
+    ///   - name: The file's origin, for errors. Default: its path.
+    ///   - isRight: The content has been verified already, and is not read again.
+    static func isThere(
+        in file: any DiskFile,
+        named name: String? = nil,
+        isRight: Bool = false
+    ) throws(OperatorError) -> Bool {
+        do throws(DiskError) {
+            let size = try file.size()
+            if size > 0, size % pageUnit == 0 { return false }
+            guard size > bytes, size % pageUnit == bytes,
+                try isRight
+                    ? true
+                    : file.read(at: size - bytes, count: Int(bytes))
+                        .elementsEqual(sum(of: file, size - bytes))
+            else {
+                throw DiskError(
+                    .other,
+                    "use",
+                    name ?? file.path,
+                    reason: "the snapshot file is truncated or damaged"
+                )
+            }
+            return true
+        } catch {
+            throw OperatorError(.damaged, error.description)
+        }
+    }
+
+    /// Adds one to a copied database, on which an earlier try may have ended half-way.
+    static func renew(in file: any DiskFile) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            let size = try file.size()
+            try file.truncate(to: size - size % pageUnit)
+        }
+        try add(to: file)
+    }
+
+    static func add(to file: any DiskFile) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            let size = try file.size()
+            try file.write(Array(try sum(of: file, size)), at: size)
+            try file.sync()
+        }
+    }
+
+    private static func sum(
+        of file: any DiskFile,
+        _ size: Int64
+    ) throws(DiskError) -> SHA256.Digest {
+        var hash = SHA256()
+        var offset: Int64 = 0
+        while offset < size {
+            let piece = try file.read(at: offset, count: Int(min(1 << 20, size - offset)))
+            if piece.isEmpty { break }
+            hash.update(data: piece)
+            offset += Int64(piece.count)
+        }
+        return hash.finalize()
+    }
+}

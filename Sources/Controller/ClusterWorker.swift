@@ -1,0 +1,286 @@
+package import ClusterAPI
+import Logging
+package import Planning
+import Synchronization
+
+/// Reconciles one cluster until it is discarded.
+///
+/// Every reconcile starts from observed state, so nothing has to be resumed after a crash. Each
+/// cluster has its own worker, and one that hangs delays no other.
+package actor ClusterWorker {
+    /// Starts work without waiting for it.
+    package typealias Background = @Sendable (@escaping @Sendable () async -> Void) -> Void
+
+    package nonisolated let name: ClusterName
+    /// The cluster was discarded or never created, or the worker was canceled.
+    package internal(set) var isFinished = false
+
+    let specs: any SpecProvider
+    let records: any Records
+    let executor: Executor
+    let backupWork: (any BackupWork)?
+    let fleet: Fleet
+    let background: Background
+    let clocks: Clocks
+    let logger: Logger
+    let observer: ClusterObserver
+    let reporter: Reporter
+    let backupScheduler: BackupScheduler
+    let statusWriter: StatusWriter
+    let watchdog: Watchdog
+    private let planner: @Sendable (Observation) -> Plan
+    private let bell = Bell()
+    /// Opened when the next reconcile has finished.
+    private let waiters = Mutex<[Latch]>([])
+
+    var record: RecordState = .absent
+    /// The record as last written to the members' copies, and why that failed for one of them.
+    var copies: (record: ClusterRecord, error: OperatorError?)?
+    /// Why the cluster cannot take a spec that is valid in itself.
+    var refusal: String?
+    var commands = CommandQueue()
+    var backgroundStep: BackgroundStep?
+    var authenticationCheck = AuthenticationCheck()
+    /// The first member of a rebuilt cluster, until it is started. Its record says `launched`
+    /// from the beginning, because it must never start with an empty data directory.
+    var unstartedSeed: String?
+    private var consecutiveFailures = 0
+
+    /// - Parameters:
+    ///   - executor: The worker observes and reports through the executor's ports.
+    ///   - backupWork: If nil, no backup job runs.
+    ///   - planner: The simulator injects bugs here.
+    package init(
+        specs: any SpecProvider,
+        executor: Executor,
+        backups: any BackupReader,
+        backupWork: (any BackupWork)?,
+        fleet: Fleet,
+        planner: @escaping @Sendable (Observation) -> Plan,
+        progress: AsyncStream<Progress>.Continuation,
+        background: @escaping Background
+    ) {
+        let records = executor.records
+        let watchdog = Watchdog(clocks: executor.clocks)
+        let statusWriter = StatusWriter(records: records, progress: progress)
+        name = records.name
+        clocks = executor.clocks
+        logger = executor.logger
+        self.specs = specs
+        self.records = records
+        self.executor = executor
+        self.backupWork = backupWork
+        self.fleet = fleet
+        self.planner = planner
+        self.background = background
+        self.watchdog = watchdog
+        self.statusWriter = statusWriter
+        backupScheduler = BackupScheduler(cluster: records.name, backups: backups, fleet: fleet)
+        observer = ClusterObserver(
+            runtime: executor.runtime,
+            volumes: executor.volumes,
+            members: executor.members,
+            backups: backups,
+            fleet: fleet,
+            watchdog: watchdog,
+            clocks: executor.clocks
+        )
+        reporter = Reporter(
+            records: records,
+            statusWriter: statusWriter,
+            progress: progress,
+            clocks: executor.clocks,
+            logger: executor.logger
+        )
+    }
+
+    /// Reconciles until the cluster is discarded or the task is canceled.
+    package func run() async {
+        while !Task.isCancelled, !isFinished {
+            let delay = await reconcile()
+            if isFinished { break }
+            await bell.wait(atMost: delay)
+        }
+        isFinished = true
+        commands.failAll(OperatorError(.control, "the operator is stopping"))
+        fleet.forget(name)
+        await executor.members.close()
+    }
+
+    /// Reconciles once, and returns the delay until the next reconcile. Calls must not overlap.
+    package func reconcile() async -> Duration {
+        watchdog.arm()
+        defer { watchdog.disarm() }
+        let waiting = waiters.withLock { latches -> [Latch] in
+            let taken = latches
+            latches = []
+            return taken
+        }
+        let delay = await runStages()
+        for waiter in waiting { waiter.open() }
+        guard let began = watchdog.stuckSince, !isFinished else { return delay }
+        let seconds = (clocks.monotonicNow() - began.monotonic).components.seconds
+        let message = "reconcile took \(seconds)s; check `dmesg` for a hung disk"
+        await reporter.emit(.warning, .operatorStuck, message)
+        // The observation is stale by now.
+        return .zero
+    }
+
+    private func runStages() async -> Duration {
+        await statusWriter.loadOnce()
+        guard let spec = await specs.current(at: clocks.monotonicNow()) else { return .seconds(10) }
+        reporter.firstError = nil
+        await collectBackgroundStep()
+
+        // Accept the spec and users' commands into the record.
+        let (cluster, acceptError) = await accept(spec)
+        await specs.report(refusal: refusal)
+        if isFinished { return .zero }
+        await maintainVolumes()
+
+        // Observe, plan, and persist the facts that the plan assumes.
+        var observed = await observe(cluster, spec, mayReuseProbes: true)
+        var plan = await planAndPersistFacts(&observed.seen)
+        let onlyRestarts = !plan.steps.isEmpty && plan.steps.allSatisfy(\.isRestart)
+        if observed.reusedProbes, !onlyRestarts {
+            // Only the restart of an exited member may rest on the previous probes.
+            let exits = observed.exits
+            observed = await observe(cluster, spec, mayReuseProbes: false)
+            observed.exits = exits + observed.exits
+            plan = await planAndPersistFacts(&observed.seen)
+        }
+        if Task.isCancelled { return .zero }
+        await reporter.reportFindings(observed, plan)
+
+        // Execute.
+        if let awaited = await execute(plan, observed.seen, cluster, source: spec.source) {
+            plan.waitingFor = awaited
+            plan.recheckAfter = .seconds(1)
+        }
+
+        // Report.
+        if let error = reporter.firstError { await reporter.reportFailure(error) }
+        let failure = (acceptError ?? reporter.firstError)?.description
+        consecutiveFailures = failure == nil ? 0 : consecutiveFailures + 1
+        if !isFinished {
+            await reportStatus(&observed.seen, plan, spec, failure: failure)
+            await runBackupJobs(plan, observed.seen)
+        }
+        commands.respond(
+            plan,
+            record,
+            isDiscarded: isFinished,
+            failure: failure,
+            copyError: copies?.error
+        )
+        return nextDelay(plan, observed.seen)
+    }
+
+    private func observe(
+        _ cluster: EtcdCluster,
+        _ spec: DeclaredSpec,
+        mayReuseProbes: Bool
+    ) async -> ClusterObserver.Report {
+        let now = Instant(monotonic: clocks.monotonicNow(), wall: clocks.wallNow())
+        var seen = Observation(name: cluster.name, spec: cluster.spec, now: now)
+        seen.generation = cluster.metadata.generation
+        seen.record = record
+        seen.missing = spec.missing
+        seen.rejected = spec.rejection ?? refusal
+        seen.outOfReach = spec.readError
+        seen.backupRequests = spec.backupRequests.map(\.metadata.name)
+        seen.underWay = backgroundStep?.step
+        if let jump = observer.history.clockJump(at: now) { await reporter.reportClockJump(jump) }
+        return await observer.observe(
+            seen,
+            lastStatus: statusWriter.last,
+            mayReuseProbes: mayReuseProbes
+        )
+    }
+
+    private func planAndPersistFacts(_ seen: inout Observation) async -> Plan {
+        var plan = planner(seen)
+        // A marked volume's state says how to remove the mark, and the plan's messages quote it.
+        if await markDamage(plan.facts, &seen) { plan = planner(seen) }
+        do throws(OperatorError) {
+            try await persist(plan.facts)
+            seen.record = record
+            return plan
+        } catch {
+            // The plan assumes facts that a crash would lose, so it must not run.
+            seen.record = .unusable(error.description)
+            return planner(seen)
+        }
+    }
+
+    private func reportStatus(
+        _ seen: inout Observation,
+        _ plan: Plan,
+        _ spec: DeclaredSpec,
+        failure: String?
+    ) async {
+        // Show the steps' changes at once, unless the record's members are not the observed ones.
+        if case .read(let known) = record,
+            known.members.count == seen.members.count || seen.members.isEmpty
+        {
+            seen.record = record
+        }
+        seen.specWarnings = spec.warnings
+        if plan.steps.isEmpty { seen.isAuthenticationIgnored = await isAuthenticationIgnored(seen) }
+        await reporter.updateStatus(seen, plan, failure: failure)
+        await reporter.updateBackupRequests(spec.backupRequests, seen)
+    }
+
+    private func nextDelay(_ plan: Plan, _ seen: Observation) -> Duration {
+        if isFinished { return .zero }
+        if consecutiveFailures > 0 {
+            return min(.seconds(30), .milliseconds(250) * (1 << min(consecutiveFailures, 7)))
+        }
+        // Keep the progress of a running job current in the status.
+        let job = seen.fetching ?? seen.backups?.underWay ?? seen.backups?.drilling
+        return job == nil ? plan.recheckAfter : min(plan.recheckAfter, .seconds(2))
+    }
+
+    // MARK: - Requests from outside a reconcile
+
+    /// Requests a reconcile. Requests that arrive during one are coalesced.
+    package nonisolated func trigger() {
+        bell.ring()
+    }
+
+    /// Triggers a reconcile and waits a few seconds for it to finish.
+    package nonisolated func refresh() async {
+        let finished = Latch()
+        waiters.withLock { $0.append(finished) }
+        trigger()
+        _ = await finished.wait(atMost: .seconds(3))
+    }
+
+    /// Returns when the command is complete: for `down` and `delete`, once all members have exited.
+    package func perform(_ command: ClusterCommand) async throws(OperatorError) {
+        if isFinished { throw OperatorError(.notFound, "cluster \(name) no longer exists") }
+        let result = await withCheckedContinuation { continuation in
+            commands.add(command, continuation)
+            trigger()
+        }
+        try result.get()
+    }
+
+    package var pendingCommands: Int { commands.count }
+
+    /// The latest status, if it could not be saved.
+    package nonisolated var unsavedStatus: UnsavedStatus? { statusWriter.unsaved }
+
+    package nonisolated var isStuck: Bool { watchdog.stuckSince != nil }
+
+    /// Says in the status that the reconcile is stuck, which the reconcile itself cannot do.
+    package nonisolated func reportIfStuck() async {
+        guard let began = watchdog.stuckSince else { return }
+        let metadata: Logger.Metadata = ["cluster": "\(name)"]
+        let outcome = await statusWriter.markStuck(since: began.wall, at: clocks.wallNow())
+        if outcome.isNew { logger.warning("reconcile is stuck", metadata: metadata) }
+        if let error = outcome.failure {
+            logger.error("cannot write the status: \(error)", metadata: metadata)
+        }
+    }
+}

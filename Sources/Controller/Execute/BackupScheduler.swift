@@ -1,0 +1,179 @@
+import ClusterAPI
+import Logging
+import Planning
+
+/// Limits the rate and concurrency of the backup jobs that the planner requests for one cluster.
+final class BackupScheduler {
+    /// The consequences of a job's exit.
+    struct Completion {
+        var events: [(kind: Event.Kind, reason: Reason, message: String)] = []
+        /// The delay before the next job of the same kind.
+        var backoff = Duration.zero
+        var triggersReconcile = true
+    }
+
+    private struct Fetch {
+        let restore: ClusterSpec.Restore
+        let store: ClusterSpec.Backup.Store
+        var isCanceled = false
+    }
+
+    private let cluster: ClusterName
+    private let backups: any BackupReader
+    private let fleet: Fleet
+    private var running: Set<BackupErrand.Kind> = []
+    /// A job records its own failures, but one that is killed cannot, so it needs a backoff here.
+    private var notBefore: [BackupErrand.Kind: Duration] = [:]
+    /// The generation of the spec at the last reconcile.
+    private var generation: Int64?
+    private var fetch: Fetch?
+    /// The start time of the last fetch that recorded a result.
+    private var lastFetch: Timestamp?
+    private var fetchesWithoutResult = 0
+    private var deltaLogStarted = Duration.zero
+    private var deltaLogBackoff = Duration.seconds(1)
+
+    init(cluster: ClusterName, backups: any BackupReader, fleet: Fleet) {
+        self.cluster = cluster
+        self.backups = backups
+        self.fleet = fleet
+    }
+
+    /// Returns the jobs that may start now. Each blocks its kind until `complete` is called.
+    func admit(_ jobs: [BackupErrand], _ seen: Observation, at now: Duration) -> [BackupErrand] {
+        if generation != seen.generation {
+            // The edit may have corrected the cause of a failure, so no backoff outlasts it.
+            generation = seen.generation
+            notBefore = [:]
+            fetchesWithoutResult = 0
+        }
+        var admitted: [BackupErrand] = []
+        for job in jobs where !running.contains(job.kind) {
+            if let time = notBefore[job.kind], now < time { continue }
+            guard fleet.begin(job.kind, of: cluster, at: now) else { continue }
+            running.insert(job.kind)
+            if case .follow = job { deltaLogStarted = now }
+            if case .fetch(let restore) = job {
+                fetch = Fetch(restore: restore, store: seen.spec.backup.store)
+            }
+            admitted.append(job)
+        }
+        return admitted
+    }
+
+    /// Whether to cancel the fetch because the spec now names another restore or another store: it
+    /// may be large, or never finish. True once.
+    func cancelsFetch(_ seen: Observation) -> Bool {
+        guard let fetch, !fetch.isCanceled, let wanted = restoreWithSnapshot(seen),
+            wanted != fetch.restore || seen.spec.backup.store != fetch.store
+        else { return false }
+        self.fetch?.isCanceled = true
+        return true
+    }
+
+    func complete(
+        _ job: BackupErrand,
+        _ error: OperatorError?,
+        at now: Duration
+    ) async -> Completion {
+        fleet.end(job.kind, of: cluster)
+        let completion = await evaluate(job, error, at: now)
+        running.remove(job.kind)
+        notBefore[job.kind] = now + completion.backoff
+        return completion
+    }
+
+    private func evaluate(
+        _ job: BackupErrand,
+        _ error: OperatorError?,
+        at now: Duration
+    ) async -> Completion {
+        switch job {
+        case .take, .look:
+            if let error { return failure(.backupFailed, error, backoff: .seconds(60)) }
+            guard job != .look, let last = await backups.lastBackup() else { return Completion() }
+            var completion = Completion(events: [(.normal, .backupTaken, last.summary)])
+            if let message = last.pruneWarning {
+                completion.events.append((.warning, .pruneFailed, message))
+            }
+            return completion
+        case .follow:
+            guard let error else { return Completion() }
+            // Each start lists the whole store, so repeated early exits back off.
+            let ranLong = now - deltaLogStarted >= .seconds(60)
+            deltaLogBackoff = ranLong ? .seconds(1) : min(deltaLogBackoff * 2, .seconds(60))
+            return failure(.logEnded, error, backoff: deltaLogBackoff)
+        case .fetch(let restore): return await evaluateFetch(of: restore, error)
+        case .drill:
+            if let error { return failure(.drillFailed, error, backoff: .seconds(600)) }
+            guard let drill = await backups.lastDrill() else { return Completion() }
+            return Completion(events: [(.normal, .drillPassed, drill.summary)])
+        }
+    }
+
+    /// The planner reports a result that the job recorded. A job without one was killed, or found
+    /// an earlier operator's fetch still running.
+    private func evaluateFetch(
+        of restore: ClusterSpec.Restore,
+        _ error: OperatorError?
+    ) async -> Completion {
+        let wasCanceled = fetch?.isCanceled == true
+        fetch = nil
+        if wasCanceled { return Completion() }
+        let prepared = await backups.preparedRestore()
+        let recorded = prepared.flatMap { $0.answers(restore) ? $0.tried : nil }
+        guard let error, recorded == nil || recorded == lastFetch else {
+            (lastFetch, fetchesWithoutResult) = (recorded, 0)
+            return Completion()
+        }
+        // Each attempt may have downloaded almost the whole snapshot.
+        let backoff = Duration.seconds(min(300, 10 << min(fetchesWithoutResult, 5)))
+        fetchesWithoutResult += 1
+        var completion = failure(.restoreNotPrepared, error, backoff: backoff)
+        completion.triggersReconcile = false
+        return completion
+    }
+
+    private func failure(_ reason: Reason, _ error: OperatorError, backoff: Duration) -> Completion
+    {
+        Completion(events: [(.warning, reason, error.description)], backoff: backoff)
+    }
+}
+
+extension ClusterWorker {
+    /// Starts the plan's backup jobs in the background.
+    func runBackupJobs(_ plan: Plan, _ seen: Observation) async {
+        guard let backupWork else { return }
+        if backupScheduler.cancelsFetch(seen) { await backupWork.cancelFetch() }
+        for job in backupScheduler.admit(plan.jobs, seen, at: clocks.monotonicNow()) {
+            if case .take(let backup) = job {
+                await reporter.emit(.normal, .backupBegun, "starting a backup: \(backup.reason)")
+            }
+            background {
+                do throws(OperatorError) {
+                    try await backupWork.run(job)
+                    await self.backupJobExited(job, nil)
+                } catch {
+                    await self.backupJobExited(job, error)
+                }
+            }
+        }
+        guard plan.dropsFetchedSnapshot else { return }
+        do throws(OperatorError) {
+            try await backupWork.dropFetchedSnapshot()
+        } catch {
+            logger.warning(
+                "cannot remove a leftover restore snapshot",
+                metadata: ["error": "\(error)"]
+            )
+        }
+    }
+
+    private func backupJobExited(_ job: BackupErrand, _ error: OperatorError?) async {
+        let completion = await backupScheduler.complete(job, error, at: clocks.monotonicNow())
+        for event in completion.events {
+            await reporter.emit(event.kind, event.reason, event.message)
+        }
+        if completion.triggersReconcile { trigger() }
+    }
+}

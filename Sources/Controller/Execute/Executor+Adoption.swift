@@ -1,0 +1,99 @@
+import ClusterAPI
+import Planning
+
+/// Adoption of a cluster that the operator did not start.
+extension Executor {
+    /// Records the cluster as it is, and changes nothing in it. Later steps replace its members
+    /// with managed ones, one at a time.
+    func adopt(
+        from endpoint: String,
+        _ cluster: EtcdCluster,
+        source: String,
+        replacing planned: ClusterRecord?
+    ) async throws(OperatorError) -> ClusterRecord {
+        if cluster.spec.isEmbedded, await members.requiresAuthentication(at: [endpoint]) {
+            let what = "cannot adopt the cluster: \(embeddedCannotJoin)"
+            throw OperatorError(.refused, what, at: endpoint)
+        }
+        let list: MemberList
+        do throws(MemberError) {
+            list = try await members.list(from: endpoint)
+        } catch {
+            throw OperatorError(.member, "cannot adopt the cluster: \(error)", at: endpoint)
+        }
+        let addresses = try list.entries.map { entry throws(OperatorError) in
+            try address(of: entry, at: endpoint)
+        }
+        for address in addresses {
+            guard let why = await runtime.adoptionBlocker(at: address.clientURL) else { continue }
+            throw OperatorError(.refused, "cannot adopt the cluster: \(why)", at: endpoint)
+        }
+        let versions = try await versions(of: addresses, in: list, at: endpoint)
+        try await checkEngine(cluster.spec, beside: versions)
+        return try await create(
+            cluster,
+            members: addresses.count,
+            source: source,
+            replacing: planned
+        ) { $0.adopt(list, at: addresses) }
+    }
+
+    private func address(
+        of entry: MemberList.Entry,
+        at endpoint: String
+    ) throws(OperatorError) -> ClusterRecord.Member.Address {
+        let name = entry.name.isEmpty ? entry.id : entry.name
+        guard !entry.isLearner, let client = entry.clientURLs.first, let peer = entry.peerURLs.first
+        else {
+            throw OperatorError(
+                .refused,
+                "cannot adopt the cluster while member \(name) is joining",
+                at: endpoint,
+                remedy: "start and promote the member, or remove it"
+            )
+        }
+        guard client.hasPrefix("http://"), peer.hasPrefix("http://") else {
+            throw OperatorError(
+                .refused,
+                "cannot adopt the cluster: member \(name) uses TLS, which is not supported yet",
+                at: endpoint
+            )
+        }
+        return .init(clientURL: client, peerURL: peer)
+    }
+
+    /// The members' versions. Throws unless each is healthy and has its listed id.
+    private func versions(
+        of addresses: [ClusterRecord.Member.Address],
+        in list: MemberList,
+        at endpoint: String
+    ) async throws(OperatorError) -> [EtcdVersion] {
+        let reports = await members.look(at: addresses.map(\.clientURL))
+        for (entry, report) in zip(list.entries, reports)
+        where !report.probe.isServing || report.probe.memberID != entry.id {
+            throw OperatorError(
+                .refused,
+                "cannot adopt the cluster while member \(entry.name) is unhealthy: "
+                    + report.probe.message,
+                at: endpoint
+            )
+        }
+        return reports.compactMap { $0.probe.version.flatMap { EtcdVersion($0) } }
+    }
+
+    /// Throws unless the spec's engine can join members of these versions.
+    private func checkEngine(
+        _ spec: ClusterSpec,
+        beside versions: [EtcdVersion]
+    ) async throws(OperatorError) {
+        let version = try await programs.version(of: programs.path(of: spec.engine))
+        let transition = Transition(
+            from: spec,
+            to: spec,
+            running: versions,
+            program: .version(version)
+        )
+        guard let problem = EtcdCluster.schema.problems(of: transition).first else { return }
+        throw OperatorError(.refused, problem.message, at: problem.path)
+    }
+}

@@ -1,0 +1,107 @@
+import ClusterAPI
+import Planning
+
+extension Executor {
+    /// The binary to run on a member's data.
+    struct MemberBinary {
+        /// As `ProgramStore` returned it.
+        let reference: String
+        /// Set when the installed binary replaces a pinned one that is lost.
+        var replacement: Replacement?
+    }
+
+    struct Replacement {
+        let pinned: PinnedBinary
+        /// For the event.
+        let message: String
+    }
+
+    /// The pinned binary of a member configuration. If that is lost, the installed binary is pinned
+    /// instead, provided that a rollout to it would be accepted.
+    func binary(
+        for name: String,
+        _ launch: LaunchRecord,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) -> MemberBinary {
+        let lost: OperatorError
+        do throws(OperatorError) {
+            return MemberBinary(reference: try programs.path(of: launch, in: record))
+        } catch {
+            guard error.code == .binaryMissing else { throw error }
+            lost = error
+        }
+        let versions = try await dataVersions(of: name)
+        // A stopped cluster cannot roll out an edit that names a usable binary, so try that too.
+        let specs = [record.spec(behind: launch), record.accepted.spec]
+        var obstacle = "the spec names another engine"
+        for spec in specs where spec.isEmbedded == launch.isEmbedded {
+            if let why = await problem(switchingTo: spec, from: versions) {
+                obstacle = why
+                continue
+            }
+            let source = programs.path(of: spec.engine)
+            let pinned = try programs.pin(source)
+            let why = "\(lost.place) is missing or corrupt"
+            let message = "started \(name) with \(source), because \(why)"
+            return MemberBinary(
+                reference: try programs.path(of: pinned, from: source),
+                replacement: Replacement(pinned: pinned, message: message)
+            )
+        }
+        throw OperatorError(
+            .binaryMissing,
+            "the pinned binary is missing or corrupt, and the installed one cannot replace it "
+                + "(\(obstacle))",
+            at: lost.place,
+            remedy: "install the version that \(name) last ran, or put the binary with SHA-256 "
+                + "\(launch.sha256) at this path"
+        )
+    }
+
+    /// The etcd versions that the members last reported, or else the one in the member's database.
+    private func dataVersions(of name: String) async throws(OperatorError) -> [EtcdVersion] {
+        // The status may be lost or damaged without harm.
+        let status = try? await records.status()
+        let reported = (status?.members ?? []).compactMap { $0.version.flatMap { EtcdVersion($0) } }
+        guard reported.isEmpty else { return reported }
+        guard let version = try await volumes.clusterVersion(in: name) else { return [] }
+        return [version]
+    }
+
+    /// Why members of these versions cannot switch to the binary of a spec; nil when they can.
+    private func problem(
+        switchingTo spec: ClusterSpec,
+        from versions: [EtcdVersion]
+    ) async -> String? {
+        var transition = Transition(from: spec, to: spec, running: versions)
+        do throws(OperatorError) {
+            transition.program = .version(
+                try await programs.version(of: programs.path(of: spec.engine))
+            )
+        } catch {
+            return error.description
+        }
+        return EtcdCluster.schema.problems(of: transition).first?.message
+    }
+}
+
+extension ClusterRecord {
+    /// Replaces a lost binary in one member's configurations. Other members may still be running
+    /// it, and switch at their own next start. A rollout to it switches too, or it would never end.
+    mutating func replaceBinary(_ lost: String, with pinned: PinnedBinary, of name: String) {
+        func replaced(_ launch: LaunchRecord?) -> LaunchRecord? {
+            guard var changed = launch, changed.sha256 == lost else { return launch }
+            changed.program = pinned.program
+            changed.sha256 = pinned.sha256
+            return changed
+        }
+        update(name) { member in
+            member.launch = replaced(member.launch)
+            member.next = replaced(member.next)
+            member.lastGood = replaced(member.lastGood)
+        }
+        guard rollout?.sha256 == lost else { return }
+        rollout?.program = pinned.program
+        rollout?.sha256 = pinned.sha256
+    }
+}

@@ -1,0 +1,83 @@
+import ClusterAPI
+import Planning
+
+/// Steps that record a new cluster, up to its first start.
+extension Executor {
+    func checkBinary(of spec: ClusterSpec) async throws(OperatorError) {
+        let installed = programs.path(of: spec.engine)
+        _ = try programs.pin(installed)
+        guard case .etcd(version: _?, _) = spec.engine,
+            let why = spec.hindrance(of: try await programs.version(of: installed))
+        else { return }
+        throw OperatorError(.refused, why, at: "spec.engine.etcd.version")
+    }
+
+    /// Saves the record of a new cluster, with addresses for `count` members.
+    ///
+    /// - Parameter complete: Changes the record before it is saved.
+    func create(
+        _ cluster: EtcdCluster,
+        members count: Int,
+        source: String,
+        replacing planned: ClusterRecord?,
+        _ complete: (inout ClusterRecord) -> Void = { _ in }
+    ) async throws(OperatorError) -> ClusterRecord {
+        let uid = planned?.uid ?? newUID()
+        var predecessors = planned?.predecessors
+        if planned == nil { predecessors = try await volumes.predecessors(of: cluster) }
+        let slots = try await runtime.place(members: count, in: cluster.spec.network, uid: uid)
+        var record = ClusterRecord(
+            cluster: cluster,
+            uid: uid,
+            token: "\(cluster.name.name)-\(uid)",
+            slots: slots,
+            source: source
+        )
+        if let planned {
+            record.want(planned.desired)
+            record.sourceFolder = planned.sourceFolder
+        }
+        record.predecessors = predecessors
+        complete(&record)
+        do throws(OperatorError) {
+            try await volumes.initialize(uid: uid)
+            try await records.save(record)
+        } catch {
+            if planned == nil { await runtime.release(uid: uid) }
+            throw error
+        }
+        await runtime.reserve(record)
+        return record
+    }
+
+    /// Saves the phase `started`, after everything that could fail has succeeded.
+    ///
+    /// - Parameter restore: Gives the cluster its initial data.
+    func begin(
+        _ record: inout ClusterRecord,
+        with restore: Recovery? = nil
+    ) async throws(OperatorError) {
+        let spec = record.applied.spec
+        let pinned = try programs.pin(programs.path(of: spec.engine))
+        let slots = try await runtime.confirmPlacement(of: record)
+        var started = record
+        started.place(in: slots)
+        let flags = MemberFlags(record: started, spec: spec)
+        for member in started.members {
+            let launch = LaunchRecord(
+                program: pinned.program,
+                sha256: pinned.sha256,
+                arguments: flags.arguments(member),
+                restartedAt: spec.restartedAt
+            )
+            started.update(member.name) { $0.launch = launch }
+        }
+        started.phase = .started
+        started.recovery = restore
+        if restore != nil { started.buildWithoutSurvivor(nonce: newUID()) }
+        for member in started.members { try await volumes.stamp(member.name, in: started) }
+        try await records.save(started)
+        await runtime.reserve(started)
+        record = started
+    }
+}

@@ -1,0 +1,263 @@
+import ClusterAPI
+import Planning
+
+/// The steps of a recovery or restore. Each saves the record last, which makes the next one due.
+extension Executor {
+    func beginRecovery(
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) {
+        let names = seen.members.filter(\.hasLostData).map(\.name).joined(separator: ", ")
+        let what = names.isEmpty ? "a voter is missing" : "the data of \(names) is lost"
+        let why = "\(what), and the remaining members cannot form a quorum"
+        let recovery = Recovery(why: why, at: clocks.wallNow())
+        let voters = ClusterView(record, seen).presumedVoters.map(\.name)
+        try await changeMembers(&record) { $0.beginRecovery(recovery, voters: voters) }
+    }
+
+    /// Records the restore before any member is stopped, so that it never runs twice (safety
+    /// rule 1).
+    func beginRestore(
+        _ prepared: PreparedRestore,
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) {
+        let now = clocks.wallNow()
+        // `saved(before:)` finds the survivor's safety backup by this time.
+        let entry = RestoreRecord(prepared, begun: record.recovery?.at ?? now)
+        if record.recovery != nil {
+            // The backup replaces the survivor's data in the running recovery (safety rule 4).
+            try await changeMembers(&record) { record in
+                record.restores = (record.restores ?? []) + [entry]
+                record.recovery?.restore = prepared
+            }
+            return
+        }
+        var recovery = Recovery(why: "restoring \(prepared.source) (id \(prepared.id))", at: now)
+        recovery.restore = prepared
+        if record.phase == .planned {
+            // Work on a copy: a restore that cannot begin must not be recorded.
+            var next = record
+            if let past = prepared.past { next.inherit(past, at: now) }
+            next.restores = (next.restores ?? []).filter { $0.id != prepared.id } + [entry]
+            try await begin(&next, with: recovery)
+            record = next
+            return
+        }
+        let voters = ClusterView(record, seen).presumedVoters.map(\.name)
+        try await changeMembers(&record) { record in
+            record.restores = (record.restores ?? []) + [entry]
+            record.beginRecovery(recovery, voters: voters)
+        }
+    }
+
+    func cancelRecovery(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+        guard try await clearSeed(record), try await volumes.clearRecoveryWork() else {
+            return .notYet("a recovery process has not exited yet")
+        }
+        try await changeMembers(&record) { $0.cancelRecovery() }
+        return .done
+    }
+
+    /// Records the planner's choice, if every member's data is as observed and unused (safety
+    /// rules 3 and 12).
+    ///
+    /// - Parameter name: Nil if no member has data.
+    func chooseSurvivor(
+        _ name: String?,
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        for member in seen.members {
+            let state = await volumes.state(of: member.name, in: record)
+            guard state == member.directory else {
+                let what = "\(member.name)'s directory changed since it was last observed"
+                return .notYet("\(what) (\(state))")
+            }
+            if state == .intact { try await volumes.checkMovable(member.name) }
+        }
+        guard let name else {
+            guard record.recovery?.restore != nil else {
+                return .notYet("no surviving member is left")
+            }
+            try await changeMembers(&record) { $0.buildWithoutSurvivor(nonce: newUID()) }
+            return .changed(from: "no member has any data", to: "no safety backup is needed")
+        }
+        guard let end = seen.member(name)?.walEnd else {
+            return .notYet("\(name)'s WAL has not been read yet")
+        }
+        try await changeMembers(&record) { $0.chooseSurvivor(name, walEnd: end, nonce: newUID()) }
+        let cause = record.member(name)?.departure?.cause
+        let isSuspect = cause == .dataDiffers || cause == .removed
+        let warning = isSuspect ? "; its data is suspect, but no other member survived" : ""
+        return .changed(
+            from: seen.members.map { "\($0.name): \($0.directory)" }.joined(separator: ", "),
+            to: "\(name), whose WAL ends at \(end)\(warning)"
+        )
+    }
+
+    func salvage(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+        guard let source = record.recovery?.source, let member = record.member(source.survivor)
+        else {
+            throw OperatorError(.state, "no surviving member was selected", at: volumes.location)
+        }
+        let name = member.name
+        guard try await volumes.clearRecoveryWork() else {
+            return .notYet("a process from the previous attempt has not exited yet")
+        }
+        let state = await volumes.state(of: name, in: record)
+        guard state == .intact else { return .notYet("\(name)'s directory has changed (\(state))") }
+        try await volumes.checkMovable(name)
+        try await volumes.checkSpaceToSalvage(name)
+        var etcd: String?
+        if let launch = member.launch, !launch.isEmbedded {
+            etcd = try await binary(for: name, launch, record).reference
+        }
+        let snapshot: Recovery.Salvaged
+        do throws(OperatorError) {
+            snapshot = try await volumes.salvage(name, etcd: etcd)
+        } catch {
+            // A tool that was killed because the operator is exiting says nothing about the data.
+            if error.code == .process, !Task.isCancelled {
+                let failure = Recovery.Failure(message: error.what, isDamage: false)
+                try await changeMembers(&record) { $0.countFailedSalvage(failure) }
+            }
+            guard error.code == .damaged else { throw error }
+            try await volumes.markDamaged(name, because: "cannot snapshot its data: \(error.what)")
+            return .notYet("\(name)'s data is damaged: \(error)")
+        }
+        let reported = await highestReportedRevision()
+        try await changeMembers(&record) {
+            $0.finishSalvage(snapshot, reportedRevision: reported, at: clocks.wallNow())
+        }
+        // Lost writes are reported (safety rule 7).
+        let loss =
+            reported > snapshot.revision
+            ? "; the cluster had reached revision \(reported), but no member has the later writes"
+            : ""
+        return .changed(
+            from: "\(name): index \(source.lastIndex) of term \(source.lastTerm)",
+            to: "a snapshot at revision \(snapshot.revision)\(loss)"
+        )
+    }
+
+    /// - Parameter damage: Marks the survivor's data as damaged, so that it is not chosen again.
+    func abandonSurvivor(
+        damage: String?,
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        guard let name = record.recovery?.source?.survivor else { return .unchanged }
+        if let damage { try await volumes.markDamaged(name, because: damage) }
+        try await changeMembers(&record) { $0.abandonSurvivor() }
+        let state = seen.member(name)?.directory ?? .gone
+        let why = damage ?? "its directory has changed (\(state))"
+        return .changed(from: name, to: "another surviving member; \(why)")
+    }
+
+    func skipSalvage(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+        guard let recovery = record.recovery, recovery.phase == .salvaging else {
+            return .unchanged
+        }
+        try await changeMembers(&record) { $0.skipSalvage() }
+        return .changed(
+            from: recovery.source?.survivor ?? "",
+            to: "no snapshot; its directory will be moved to the trash unchanged"
+                + recovery.failureSuffix
+        )
+    }
+
+    func buildSeed(
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        let reported = await highestReportedRevision()
+        guard let recovery = record.recovery, let source = recovery.source,
+            let snapshot = recovery.seedSnapshot(reportedRevision: reported),
+            var next = record.successor(from: source)
+        else {
+            let what = "the recovery has no snapshot to start from"
+            throw OperatorError(.state, what, at: volumes.location)
+        }
+        guard try await clearSeed(record) else {
+            return .notYet("a process from the previous attempt has not exited yet")
+        }
+        let seed = next.members[0]
+        do throws(OperatorError) {
+            try await volumes.seed(seed, from: snapshot, token: source.token, in: record)
+        } catch {
+            let isDamage = error.code == .damaged
+            if recovery.canFallBackToSurvivor, isDamage || error.code == .process, !Task.isCancelled
+            {
+                let failure = Recovery.Failure(message: error.what, isDamage: isDamage)
+                try await changeMembers(&record) { $0.countFailedBuild(failure) }
+            }
+            throw error
+        }
+        // An unreadable status only lowers what is known to be lost.
+        let status = try? await records.status()
+        let now = clocks.wallNow()
+        if let loss = record.lossOfRecovery(status: status, backups: seen.backups, at: now) {
+            next.lastDataLoss = loss
+        }
+        let before = record.clusterID
+        try await changeMembers(&record) { $0 = next }
+        await runtime.reserve(record)
+        let caveats =
+            "; log entries not known to be committed were kept (\(source.undecided)); "
+            + "entries held only by the lost members are gone"
+        let revision = snapshot.revision + snapshot.bump
+        let after =
+            "cluster \(next.clusterID) with member \(seed.name), starting at revision \(revision)"
+        return .changed(
+            from: "cluster \(before)",
+            to: recovery.restore == nil ? after + caveats : after
+        )
+    }
+
+    func dropRestore(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+        guard let recovery = record.recovery, let restore = recovery.restore,
+            let salvaged = recovery.salvaged
+        else { return .unchanged }
+        try await changeMembers(&record) { $0.dropRestore() }
+        return .changed(
+            from: restore.source,
+            to: "the surviving member's data, up to revision \(salvaged.revision)"
+                + recovery.failureSuffix
+        )
+    }
+
+    func retireOld(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+        guard let recovery = record.recovery else { return .unchanged }
+        try await volumes.retireOldMembers(of: record)
+        // The salvaged snapshot is among the recovery's work, which is deleted next.
+        try await volumes.keepSafetyBackup(of: record)
+        guard try await volumes.clearRecoveryWork() else {
+            return .notYet("a recovery process has not exited yet")
+        }
+        try await volumes.clearFetchedSnapshot(of: recovery.restore)
+        try await changeMembers(&record) { $0.finishRecovery() }
+        await runtime.reserve(record)
+        return .done
+    }
+
+    /// Deletes the data of a seed that is not a member yet. False while a process uses it.
+    private func clearSeed(_ record: ClusterRecord) async throws(OperatorError) -> Bool {
+        guard let source = record.recovery?.source, let seed = record.seed(of: source)?.member,
+            record.member(seed.name) == nil
+        else { return true }
+        return try await volumes.clearSeed(seed.name)
+    }
+
+    /// The highest revision in the last status; 0 if that is lost.
+    private func highestReportedRevision() async -> Int64 {
+        guard let status = try? await records.status() else { return 0 }
+        let revisions: [Int64?] = [status.revision] + status.members.map(\.revision)
+        return revisions.compactMap(\.self).max() ?? 0
+    }
+}
+
+extension Recovery {
+    /// The last failure in parentheses, for the journal.
+    fileprivate var failureSuffix: String { lastFailure.map { " (\($0.message))" } ?? "" }
+}

@@ -1,0 +1,96 @@
+import Planning
+
+/// What the steps that send requests to members have in common.
+extension Executor {
+    /// A member list that a quorum confirmed, and the URL of the member that returned it.
+    struct Confirmed {
+        let list: MemberList
+        let url: String
+    }
+
+    /// Runs a step that consists of requests to members.
+    func request(
+        _ body: () async throws(MemberError) -> Outcome
+    ) async throws(OperatorError) -> Outcome {
+        do throws(MemberError) {
+            return try await body()
+        } catch {
+            return try Executor.outcome(of: error)
+        }
+    }
+
+    /// What a failed request means for its step.
+    private static func outcome(of error: MemberError) throws(OperatorError) -> Outcome {
+        switch error.kind {
+        case .notYet: return .notYet(error.description)
+        case .alreadyDone: return .done
+        case .unclear:
+            throw OperatorError(
+                .member,
+                "the outcome of the request is unknown: \(error)",
+                remedy: "the operator re-reads the member list before its next step"
+            )
+        case .notFound, .refused: throw OperatorError(.member, error.description)
+        }
+    }
+
+    /// Makes a quorum persist that a member's promotion or removal is committed, before the
+    /// operator relies on it. A voter that restarts without knowing this needs the old
+    /// configuration to commit it again, which may have no quorum any more.
+    ///
+    /// - Parameter votes: Whether the member must be a voter.
+    /// - Returns: Nil on success; otherwise the outcome of the calling step.
+    func commitBarrier(
+        for name: String,
+        votes: Bool,
+        _ record: ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome? {
+        // A member that is recorded as a learner may have been promoted since.
+        guard let member = record.member(name), let id = member.id else { return nil }
+        let voters =
+            votes
+            ? seen.witnesses(record, toVoteOf: member)
+            : seen.witnesses(record).filter { $0.id != id }
+        do throws(MemberError) {
+            func check() async throws(MemberError) -> String {
+                let now = try await confirmed(record, by: voters)
+                guard now.list.entry(id).map({ !$0.isLearner }) ?? false == votes else {
+                    throw MemberError(.refused, "the membership of \(name) changed during the step")
+                }
+                return now.url
+            }
+            try await members.settle(through: try await check())
+            // Earlier proposals with an unknown outcome are decided now, so check again.
+            _ = try await check()
+            return nil
+        } catch {
+            return try Executor.outcome(of: error)
+        }
+    }
+
+    /// Reads the member list from the first of these voters that responds for this cluster.
+    func confirmed(
+        _ record: ClusterRecord,
+        by voters: [ClusterRecord.Member]
+    ) async throws(MemberError) -> Confirmed {
+        var last = MemberError(.notYet, "no healthy member to send the request to")
+        for member in voters {
+            let url = member.clientURL
+            do throws(MemberError) {
+                let list = try await members.list(from: url)
+                guard list.clusterID == record.clusterID else {
+                    throw MemberError(
+                        .refused,
+                        "\(url) reports cluster ID \(list.clusterID), expected \(record.clusterID)"
+                    )
+                }
+                return Confirmed(list: list, url: url)
+            } catch {
+                // A read changes nothing, so it can be retried.
+                last = MemberError(error.kind == .unclear ? .notYet : error.kind, error.description)
+            }
+        }
+        throw last
+    }
+}

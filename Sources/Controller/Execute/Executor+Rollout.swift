@@ -1,0 +1,109 @@
+import ClusterAPI
+import Planning
+
+/// Steps that change the members' configurations. Each is saved before a member is stopped.
+extension Executor {
+    func beginRollout(
+        to target: EtcdCluster,
+        _ record: inout ClusterRecord
+    ) async throws(OperatorError) -> Outcome {
+        let pinned = try targetBinary(for: target, record)
+        let rollout = Rollout(
+            target: target,
+            goal: record.accepted,
+            program: pinned.program,
+            sha256: pinned.sha256
+        )
+        let before = record.rollout?.target ?? record.applied
+        try await changeMembers(&record) { $0.rollout = rollout }
+        return .changed(
+            from: "generation \(before.metadata.generation)",
+            to: "generation \(target.metadata.generation)"
+        )
+    }
+
+    func relaunch(
+        _ name: String,
+        _ record: inout ClusterRecord
+    ) async throws(OperatorError) -> Outcome {
+        guard let member = record.member(name), record.isLaunchedOtherwise(member) else {
+            return try await stop([name])
+        }
+        let next = record.wantedLaunch(of: member)
+        try await changeMembers(&record) { $0.update(name) { $0.next = next } }
+        return try await stop([name]).afterChange
+    }
+
+    func correctLaunch(
+        of name: String,
+        keepsEngine: Bool,
+        _ record: inout ClusterRecord
+    ) async throws(OperatorError) -> Outcome {
+        guard let member = record.member(name), record.isLaunchedOtherwise(member) else {
+            return .unchanged
+        }
+        // The member does not run with its old configuration, so none is kept for a rollback.
+        try await volumes.checkUnused(name)
+        try await changeMembers(&record) { $0.correctLaunch(of: member, keepsEngine: keepsEngine) }
+        return .done
+    }
+
+    func rollBack(
+        _ name: String,
+        because why: String,
+        _ record: inout ClusterRecord
+    ) async throws(OperatorError) -> Outcome {
+        guard let member = record.member(name) else { return .unchanged }
+        // The rollback is recorded already, and the member has not exited yet.
+        if member.next != nil, member.next == member.lastGood {
+            return try await stop([name])
+        }
+        try await changeMembers(&record) { $0.rollBack(member, why: why) }
+        return try await stop([name]).afterChange
+    }
+
+    func finishRollout(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+        guard let rollout = record.rollout else { return .unchanged }
+        try await changeMembers(&record) { record in
+            record.applied = rollout.target
+            record.rollout = nil
+        }
+        return .done
+    }
+
+    func rolloutBinary(_ record: ClusterRecord) throws(OperatorError) -> PinnedBinary {
+        guard let rollout = record.rollout else { return try appliedBinary(record) }
+        return .init(program: rollout.program, sha256: rollout.sha256)
+    }
+
+    /// A rollout that neither changes the engine nor requests a restart keeps the binary, even if
+    /// a newer one is installed (safety rule 35).
+    private func targetBinary(
+        for target: EtcdCluster,
+        _ record: ClusterRecord
+    ) throws(OperatorError) -> PinnedBinary {
+        if let rollout = record.rollout, !target.spec.renewsProgram(of: rollout.target.spec) {
+            return .init(program: rollout.program, sha256: rollout.sha256)
+        }
+        return target.spec.renewsProgram(of: record.applied.spec)
+            ? try programs.pin(programs.path(of: target.spec.engine)) : try appliedBinary(record)
+    }
+
+    /// The binary that the members ran before the current rollout, if there is one.
+    func appliedBinary(
+        _ record: ClusterRecord
+    ) throws(OperatorError) -> PinnedBinary {
+        let launches = record.staying.compactMap { $0.lastGood ?? $0.launch }
+            .filter { $0.isEmbedded == record.applied.spec.isEmbedded }
+        let rollout = record.rollout
+        let changesBinary = rollout?.target.spec.renewsProgram(of: record.applied.spec) ?? false
+        let launch = launches.last { !changesBinary || $0.sha256 != rollout?.sha256 }
+        if let launch { return .init(program: launch.program, sha256: launch.sha256) }
+        return try programs.pin(programs.path(of: record.applied.spec.engine))
+    }
+}
+
+extension Executor.Outcome {
+    /// The record was changed, whether or not there was a process to stop.
+    fileprivate var afterChange: Self { self == .unchanged ? .done : self }
+}

@@ -1,0 +1,240 @@
+package import ClusterAPI
+package import Logging
+package import Planning
+
+/// Runs the steps of a plan. Every step is safe to repeat, and none waits for a member to exit.
+package struct Executor: Sendable {
+    let records: any Records
+    let runtime: any Runtime
+    let volumes: any Volumes
+    let members: any Members
+    let programs: any ProgramStore
+    let clocks: Clocks
+    /// Never returns the same value twice.
+    let newUID: @Sendable () -> String
+    let logger: Logger
+
+    package init(
+        records: any Records,
+        runtime: any Runtime,
+        volumes: any Volumes,
+        members: any Members,
+        programs: any ProgramStore,
+        clocks: Clocks,
+        newUID: @escaping @Sendable () -> String = randomUID,
+        logger: Logger
+    ) {
+        self.records = records
+        self.runtime = runtime
+        self.volumes = volumes
+        self.members = members
+        self.programs = programs
+        self.clocks = clocks
+        self.newUID = newUID
+        self.logger = logger
+    }
+
+    /// The result of a step that did not fail.
+    package enum Outcome: Hashable, Sendable {
+        case done
+        /// Done, with the states before and after for the journal.
+        case changed(from: String, to: String)
+        /// A member was started with the installed binary, because its pinned one is lost.
+        case replacedBinary(String)
+        case found(Finding)
+        /// The step cannot run now. The next reconcile plans again.
+        case notYet(String)
+        /// There was nothing left to do.
+        case unchanged
+        /// The cluster was deleted, and its data is at this place in the trash.
+        case discarded(to: String)
+    }
+
+    /// A result that the observer keeps in memory, because the record does not show it.
+    package enum Finding: Hashable, Sendable {
+        case compared(HashComparison)
+        case compacted
+        case defragmented(String)
+        case admitted
+        case disarmed
+    }
+
+    /// Runs one step, and saves the record whenever the step changes it.
+    ///
+    /// - Parameter seen: The observation that the step was planned on.
+    package func run(
+        _ step: Step,
+        _ record: inout ClusterRecord?,
+        _ cluster: EtcdCluster,
+        source: String,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        switch step {
+        case .allocate(let count):
+            guard record == nil || record?.phase == .planned else { return .unchanged }
+            // Report an unusable binary before anything is created.
+            try await checkBinary(of: cluster.spec)
+            record = try await create(cluster, members: count, source: source, replacing: record)
+            return .done
+        case .adopt(let endpoint):
+            guard record == nil || record?.phase == .planned else { return .unchanged }
+            record = try await adopt(from: endpoint, cluster, source: source, replacing: record)
+            return .done
+        case .adoptRecord(var rebuilt):
+            guard record == nil else { return .unchanged }
+            rebuilt.latchDefaults()
+            try await records.save(rebuilt)
+            await runtime.reserve(rebuilt)
+            record = rebuilt
+            return .done
+        default:
+            guard var current = record else {
+                let what = "cannot \(step): no cluster record"
+                throw OperatorError(.state, what, at: volumes.location)
+            }
+            // The caller gets what the step has saved, even if the step then fails.
+            var isDiscarded = false
+            defer { record = isDiscarded ? nil : current }
+            let outcome = try await run(step, &current, seen)
+            if case .discarded = outcome { isDiscarded = true }
+            return outcome
+        }
+    }
+
+    private func run(
+        _ step: Step,
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        switch step {
+        case .allocate, .adopt, .adoptRecord: return .unchanged
+        case .begin:
+            guard record.phase == .planned else { return .unchanged }
+            try await begin(&record)
+        case .markBootstrapped: try await changeMembers(&record) { $0.phase = .bootstrapped }
+        case .latch(let desired): try await change(&record) { $0.want(desired) }
+
+        case .start(let name, let state): return try await start(name, state, &record, seen)
+        case .withdrawLaunch(let name): return try await withdrawLaunch(of: name, &record)
+        case .stop(let names): return try await stop(names)
+        // An unresponsive member is unlikely to use a longer grace period.
+        case .restart(let name): return try await stop([name], gracePeriod: .seconds(3))
+
+        case .discard:
+            let place = try await volumes.discard(record)
+            await runtime.release(uid: record.uid)
+            return .discarded(to: place)
+        case .purge(let trash): try await volumes.purge(trash)
+        case .putAside(let name, let place):
+            return try await moveData(of: name, from: place, to: aside(name), record)
+        case .putBack(let name, let place):
+            return try await moveData(of: name, from: place, to: name, record)
+
+        case .enlist: try await allocateMember(&record, seen)
+        case .addLearner(let name):
+            return try await request { () throws(MemberError) in
+                try await addLearner(name, &record, seen)
+            }
+        case .adoptLearner(let name, let id):
+            try await changeMembers(&record) { $0.update(name) { $0.id = id } }
+        case .promote(let name):
+            return try await request { () throws(MemberError) in
+                try await promote(name, record, seen)
+            }
+        case .admit(let name): return try await recordPromotion(of: name, &record, seen)
+        case .retire(let name, let departure):
+            try await changeMembers(&record) { $0.update(name) { $0.departure = departure } }
+        case .recall(let name): return try await cancelRemoval(of: name, &record, seen)
+        case .remove(let id):
+            return try await request { () throws(MemberError) in
+                try await remove(id, &record, seen)
+            }
+        case .trash(let name): return try await trash(name, &record, seen)
+
+        case .moveLeader(let name):
+            return try await request { () throws(MemberError) in
+                try await moveLeader(to: name, record, seen)
+            }
+        case .compareHashes:
+            return try await request { () throws(MemberError) in
+                try await compareHashes(record, seen)
+            }
+        case .compact:
+            return try await request { () throws(MemberError) in try await compact(record, seen) }
+        case .defragment(let name):
+            return try await request { () throws(MemberError) in
+                try await defragment(name, record, seen)
+            }
+        case .disarm(let alarms):
+            return try await request { () throws(MemberError) in
+                try await disarm(alarms, record, seen)
+            }
+
+        case .beginRollout(let target): return try await beginRollout(to: target, &record)
+        case .relaunch(let name): return try await relaunch(name, &record)
+        case .correctLaunch(let name, let keepsEngine):
+            return try await correctLaunch(of: name, keepsEngine: keepsEngine, &record)
+        case .accept(let name):
+            try await changeMembers(&record) { $0.update(name) { $0.lastGood = nil } }
+        case .rollBack(let name, let why): return try await rollBack(name, because: why, &record)
+        case .haltRollout(let why): try await changeMembers(&record) { $0.rollout?.halted = why }
+        case .finishRollout: return try await finishRollout(&record)
+
+        case .beginRestore(let prepared): try await beginRestore(prepared, &record, seen)
+        case .beginRecovery: try await beginRecovery(&record, seen)
+        case .cancelRecovery: return try await cancelRecovery(&record)
+        case .chooseSurvivor(let name): return try await chooseSurvivor(name, &record, seen)
+        case .salvage: return try await salvage(&record)
+        case .abandonSurvivor(let damage):
+            return try await abandonSurvivor(damage: damage, &record, seen)
+        case .skipSalvage: return try await skipSalvage(&record)
+        case .buildSeed: return try await buildSeed(&record, seen)
+        case .dropRestore: return try await dropRestore(&record)
+        case .retireOld: return try await retireOld(&record)
+        }
+        return .done
+    }
+
+    private func moveData(
+        of name: String,
+        from source: String,
+        to target: String,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) -> Outcome {
+        guard try await volumes.move(name, from: source, to: target, in: record) else {
+            return .unchanged
+        }
+        return .changed(from: volumes.location(of: source), to: volumes.location(of: target))
+    }
+
+    /// Saves a change of the record. `record` keeps its value if the save fails.
+    func change(
+        _ record: inout ClusterRecord,
+        _ body: (inout ClusterRecord) -> Void
+    ) async throws(OperatorError) {
+        var changed = record
+        body(&changed)
+        try await records.save(changed)
+        record = changed
+    }
+
+    /// Saves a change of the record, and then updates the members' copies of it.
+    func changeMembers(
+        _ record: inout ClusterRecord,
+        _ body: (inout ClusterRecord) -> Void
+    ) async throws(OperatorError) {
+        try await change(&record, body)
+        for problem in await volumes.updateCopies(of: record) {
+            logger.warning(
+                "cannot update a member's copy of the cluster record",
+                metadata: ["error": "\(problem)"]
+            )
+        }
+    }
+}
+
+/// 64 random bits in hexadecimal.
+@Sendable package func randomUID() -> String {
+    let digits = String(UInt64.random(in: .min ... .max), radix: 16)
+    return String(repeating: "0", count: 16 - digits.count) + digits
+}

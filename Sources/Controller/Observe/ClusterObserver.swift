@@ -1,0 +1,209 @@
+import ClusterAPI
+import Planning
+
+/// Reads the state of one cluster's volumes, processes and members. It writes nothing, and keeps
+/// in memory what only a series of observations shows.
+final class ClusterObserver {
+    /// An exit that no earlier observation reported.
+    struct Exit {
+        let member: String
+        let cause: ExitCause
+        /// The member was asked to stop, or is being removed.
+        let isExpected: Bool
+    }
+
+    struct Report {
+        var seen: Observation
+        var exits: [Exit] = []
+        /// The members were not probed; `seen` has their previous responses.
+        var reusedProbes = false
+    }
+
+    private let runtime: any Runtime
+    private let volumes: any VolumeReader
+    private let members: any Members
+    private let backups: any BackupReader
+    private let fleet: Fleet
+    private let watchdog: Watchdog
+    private let clocks: Clocks
+    var history: ClusterHistory
+    private var memberHistories: [String: MemberHistory] = [:]
+
+    init(
+        runtime: any Runtime,
+        volumes: any VolumeReader,
+        members: any Members,
+        backups: any BackupReader,
+        fleet: Fleet,
+        watchdog: Watchdog,
+        clocks: Clocks
+    ) {
+        self.runtime = runtime
+        self.volumes = volumes
+        self.members = members
+        self.backups = backups
+        self.fleet = fleet
+        self.watchdog = watchdog
+        self.clocks = clocks
+        history = ClusterHistory(clocks: clocks)
+    }
+
+    subscript(member: String) -> MemberHistory {
+        get { memberHistories[member] ?? MemberHistory() }
+        set { memberHistories[member] = newValue }
+    }
+
+    /// - Parameters:
+    ///   - base: Has the time, the spec and the record.
+    ///   - lastStatus: Supplies the restart counts of the previous operator.
+    ///   - mayReuseProbes: After an exit, do not wait for the other members to respond: they may be
+    ///     electing a leader.
+    func observe(
+        _ base: Observation,
+        lastStatus: ClusterStatus?,
+        mayReuseProbes: Bool
+    ) async -> Report {
+        var seen = base
+        do throws(OperatorError) {
+            try await runtime.refresh()
+        } catch {
+            seen.processesUnknown = error.description
+        }
+        guard case .read(let record) = seen.record else {
+            let leftovers = await volumes.leftovers()
+            seen.leftovers = leftovers.descriptions
+            seen.rebuilt = leftovers.rebuilt
+            return Report(seen: seen)
+        }
+        let space = await volumes.space(of: record)
+        seen.space = space.own
+        seen.disks = space.others
+        seen.backups = await backups.observe(seen.spec.backup)
+        seen.prepared = await backups.preparedRestore()
+
+        if memberHistories.isEmpty {
+            for member in lastStatus?.members ?? [] { self[member.name].restarts = member.restarts }
+        }
+        let exits = await takeExits(record)
+        for member in record.members {
+            self[member.name].recordLaunch(member.next ?? member.launch)
+            let observed = await observeMember(member, in: record)
+            seen.members.append(observed)
+        }
+        // A recovery runs processes on data that belongs to no recorded member.
+        if record.recovery == nil {
+            seen.strays = await runtime.strays(besides: record.members.map(\.name))
+        }
+        if needsWALEnds(seen) { await readWALEnds(&seen) }
+
+        let reuses = mayReuseProbes && !exits.isEmpty && history.hasFreshProbes(at: base.now)
+        if reuses {
+            reuseProbes(&seen)
+        } else {
+            await members.probeCluster(&seen, record)
+            seen.now.monotonic = clocks.monotonicNow()
+            await updateHistories(&seen, record, began: base.now.monotonic)
+        }
+        history.fill(&seen)
+        seen.fleet = fleet.observe(seen, record)
+        if restoreWithSnapshot(seen) != nil { seen.fetching = await backups.fetchProgress() }
+        return Report(seen: seen, exits: exits, reusedProbes: reuses)
+    }
+
+    private func takeExits(_ record: ClusterRecord) async -> [Exit] {
+        var exits: [Exit] = []
+        for member in record.members {
+            let taken = await runtime.takeExits(of: member.name)
+            for exit in taken {
+                self[member.name].recordExit(exit)
+                let isExpected = exit.cause == .stopped || member.departure != nil
+                exits.append(Exit(member: member.name, cause: exit.cause, isExpected: isExpected))
+            }
+        }
+        return exits
+    }
+
+    private func observeMember(
+        _ member: ClusterRecord.Member,
+        in record: ClusterRecord
+    ) async -> MemberObservation {
+        if member.adopted != nil {
+            return MemberObservation(name: member.name, directory: .intact, process: .adopted)
+        }
+        let process = await runtime.observe(member.name)
+        let volume = await volumes.observe(member, in: record, isRunning: process.state != .none)
+        var observed = MemberObservation(
+            name: member.name,
+            directory: volume.state,
+            process: volume.lockedBy.map(ProcessState.foreign) ?? process.state,
+            probe: Probe(.exited)
+        )
+        observed.isStopping = process.isStopping
+        observed.killedAt = process.killedAt
+        if case .running = process.state {
+            observed.probe = Probe(.unknown)
+            observed.lacksDatabase = volume.lacksDatabase
+            observed.received = volume.received
+        }
+        addUnmarkedDamage(to: &observed)
+        return observed
+    }
+
+    private func addUnmarkedDamage(to member: inout MemberObservation) {
+        guard let damage = self[member.name].unmarkedDamage else { return }
+        member.unmarkedDamage = damage
+        if member.directory == .intact { member.directory = .damaged(damage) }
+    }
+
+    private func readWALEnds(_ seen: inout Observation) async {
+        // Reading every WAL can take longer than the watchdog allows.
+        watchdog.disarm()
+        for index in seen.members.indices {
+            let member = seen.members[index]
+            guard member.directory == .intact, member.process != .adopted else { continue }
+            do throws(OperatorError) {
+                seen.members[index].walEnd = try await volumes.walEnd(of: member.name)
+            } catch {
+                if error.code == .damaged {
+                    self[member.name].unmarkedDamage = error.description
+                    addUnmarkedDamage(to: &seen.members[index])
+                } else {
+                    seen.members[index].directory = .unknown(error.description)
+                }
+            }
+        }
+    }
+
+    /// Fills in the previous responses of the members that still run.
+    private func reuseProbes(_ seen: inout Observation) {
+        for index in seen.members.indices {
+            let known = self[seen.members[index].name]
+            if seen.members[index].isRunning { seen.members[index].probe = known.lastProbe }
+            known.fill(&seen.members[index])
+        }
+        history.fillLastResponses(&seen)
+    }
+
+    /// - Parameter began: When the observation began, on the monotonic clock.
+    private func updateHistories(
+        _ seen: inout Observation,
+        _ record: ClusterRecord,
+        began: Duration
+    ) async {
+        let now = seen.now.monotonic
+        let isUp = record.desired == .up && seen.spec.replicas > 0
+        let hadGap = history.detectGap(until: now, isUp: isUp)
+        for index in seen.members.indices {
+            let name = seen.members[index].name
+            let slowSyncs = await runtime.takeSlowSyncs(of: name)
+            var known = self[name]
+            known.recordSlowSyncs(slowSyncs, at: now)
+            if hadGap { known.resetTimers(at: now) }
+            known.update(seen.members[index], at: now)
+            known.fill(&seen.members[index])
+            self[name] = known
+        }
+        memberHistories = memberHistories.filter { record.member($0.key) != nil }
+        history.update(seen, record, began: began)
+    }
+}

@@ -1,0 +1,57 @@
+package import Planning
+
+/// Recent losses of leadership. A leader that was deposed and re-elected between two probes shows
+/// in the term.
+package struct LeaderHistory {
+    private struct Leader {
+        let id: String
+        let term: UInt64?
+        /// When the leader was last observed.
+        let at: Duration
+    }
+
+    private var last: Leader?
+    private var losses: [LeaderLoss] = []
+    private var movedAt: Duration?
+
+    /// How long a loss counts.
+    private static let window = Duration.seconds(300)
+
+    package init() {}
+
+    package mutating func update(_ seen: Observation, _ record: ClusterRecord) {
+        let now = seen.now.monotonic
+        losses.removeAll { now - $0.at > LeaderHistory.window }
+        guard let id = seen.leaderID else { return }
+        let current = Leader(id: id, term: seen.serving.compactMap(\.probe.term).max(), at: now)
+        defer { last = current }
+        guard let last, last.id != id || isLater(current.term, last.term),
+            let former = record.members.first(where: { $0.id == last.id }),
+            // A leader that has exited since, restarted or not, explains the change.
+            case .running(_, let since)? = seen.member(former.name)?.process, since <= last.at
+        else { return }
+        losses.append(LeaderLoss(member: former.name, at: now))
+    }
+
+    private func isLater(_ term: UInt64?, _ before: UInt64?) -> Bool {
+        guard let term, let before else { return false }
+        return term > before
+    }
+
+    /// The operator transfers leadership, so the next change is not a loss.
+    package mutating func recordTransfer(at now: Duration) {
+        movedAt = now
+        last = nil
+    }
+
+    /// Called after a gap in the observations.
+    package mutating func reset() {
+        last = nil
+        losses = []
+    }
+
+    package func fill(_ seen: inout Observation) {
+        seen.leaderLosses = losses
+        seen.leaderMovedAt = movedAt
+    }
+}

@@ -1,0 +1,130 @@
+import ClusterAPI
+package import Planning
+
+/// What this operator has observed of one member over time. All times are monotonic.
+package struct MemberHistory {
+    package var exits = ExitHistory()
+    var restarts = 0
+    /// Why the member's data is corrupt, until its volume is marked.
+    var unmarkedDamage: String?
+    private(set) var lastProbe = Probe(.unknown)
+
+    private var hasServed = false
+    private var slowSyncs: [Duration] = []
+    private var failingSince: Duration?
+    private var failures = 0
+    private var silentSince: Duration?
+    private var unservedSince: Duration?
+    private var servingSince: Duration?
+    private var withoutFilesSince: Duration?
+    /// The applied index, and the bytes received before anything is applied.
+    private var progress: (index: UInt64, bytes: Int64, since: Duration)?
+    /// The member was asked to exit because it is unresponsive.
+    private var isRestarting = false
+    /// The number of such restarts since it last served.
+    private var failedRestarts = 0
+    private var stoppedAt: Duration?
+    private var launch: LaunchRecord?
+    /// The configurations that have failed since it last served.
+    private var failedLaunches: [LaunchRecord] = []
+
+    package init() {}
+
+    /// Records the member's configuration. A new one clears the backoff, unless it failed before.
+    package mutating func recordLaunch(_ launch: LaunchRecord?) {
+        if let launch, let known = self.launch, !launch.isLike(known),
+            !failedLaunches.contains(where: launch.isLike)
+        {
+            exits.pardon()
+        }
+        self.launch = launch ?? self.launch
+    }
+
+    package mutating func recordExit(_ exit: MemberExit) {
+        let entry = ExitHistory.Exit(cause: exit.cause, at: exit.at, witnessed: exit.witnessed)
+        exits.record(entry, served: hasServed, ranFor: exit.ranFor)
+        if !hasServed, let launch, !failedLaunches.contains(where: launch.isLike) {
+            failedLaunches.append(launch)
+        }
+        hasServed = false
+        failingSince = nil
+        failures = 0
+        silentSince = nil
+        if isRestarting { failedRestarts += 1 }
+        isRestarting = false
+        if exit.cause == .stopped { stoppedAt = exit.at }
+        if exit.cause.saysDataIsLost { unmarkedDamage = "\(exit.cause)" }
+    }
+
+    package mutating func update(_ member: MemberObservation, at now: Duration) {
+        lastProbe = member.probe
+        silentSince = member.probe.isWithinReach ? silentSince ?? now : nil
+        if member.probe.isServing {
+            hasServed = true
+            failedLaunches = []
+            failingSince = nil
+            failures = 0
+            unservedSince = nil
+            isRestarting = false
+            failedRestarts = 0
+            stoppedAt = nil
+            servingSince = servingSince ?? now
+        } else {
+            servingSince = nil
+            unservedSince = unservedSince ?? now
+            if member.isRunning {
+                failingSince = failingSince ?? now
+                failures += 1
+            }
+        }
+        withoutFilesSince = member.runsWithoutFiles ? withoutFilesSince ?? now : nil
+        let reached = (member.probe.appliedIndex ?? 0, member.received ?? 0)
+        // A member cannot stall before its first start.
+        let hasStarted = member.isRunning || exits.last != nil
+        if progress.map({ ($0.index, $0.bytes) < reached || !hasStarted }) ?? true {
+            progress = (reached.0, reached.1, now)
+        }
+    }
+
+    package mutating func recordSlowSyncs(_ count: Int, at now: Duration) {
+        slowSyncs.removeAll { now - $0 > .seconds(300) }
+        slowSyncs += Array(repeating: now, count: min(count, 100))
+        slowSyncs.removeFirst(max(0, slowSyncs.count - 1000))
+    }
+
+    /// The member was asked to exit because it is unresponsive.
+    package mutating func recordRestart() {
+        isRestarting = true
+    }
+
+    /// Discounts a period in which the member was not observed, or not expected to serve (safety
+    /// rule 16).
+    package mutating func resetTimers(at now: Duration) {
+        isRestarting = false
+        failedRestarts = 0
+        stoppedAt = nil
+        if failingSince != nil { failingSince = now }
+        if silentSince != nil { silentSince = now }
+        if unservedSince != nil { unservedSince = now }
+        if servingSince != nil { servingSince = now }
+        if withoutFilesSince != nil { withoutFilesSince = now }
+        progress?.since = now
+        failures = 0
+    }
+
+    package func fill(_ member: inout MemberObservation) {
+        member.exits = exits
+        member.restarts = restarts
+        member.failingSince = failingSince
+        member.failures = failures
+        member.silentSince = silentSince
+        member.unservedSince = unservedSince
+        member.servingSince = servingSince
+        member.hasServed = hasServed
+        member.withoutFilesSince = withoutFilesSince
+        member.stalledSince = progress?.since
+        member.slowSyncs = slowSyncs.count
+        member.stoppedAt = stoppedAt
+        member.vainRestarts = exits.last?.cause == .stopped ? failedRestarts : 0
+    }
+}

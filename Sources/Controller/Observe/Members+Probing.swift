@@ -1,0 +1,51 @@
+import ClusterAPI
+import Planning
+
+extension Members {
+    /// Probes all running members and unmanaged voters in parallel. The member list is that of the
+    /// first healthy voter; the alarms are those of all healthy voters.
+    func probeCluster(_ seen: inout Observation, _ record: ClusterRecord) async {
+        let running = record.members.indices.filter { seen.members[$0].isRunning }
+        async let unmanaged = probeUnmanagedVoters(record)
+        let results = await look(at: running.map { record.members[$0].clientURL })
+        for (id, url, probe) in await unmanaged {
+            (seen.strangerURLs[id], seen.strangerProbes[id]) = (url, probe)
+        }
+        var responses: [String: MemberLook] = [:]
+        for (index, response) in zip(running, results) {
+            seen.members[index].probe = response.probe
+            responses[record.members[index].name] = response
+        }
+        let healthy = seen.witnesses(record).compactMap { responses[$0.name] }
+        seen.memberList = healthy.lazy.compactMap(\.list).first
+        if seen.memberList == nil {
+            // The member that has applied the most has the newest list.
+            let leaderless = responses.values.filter { $0.leaderlessList != nil }
+            seen.leaderlessList =
+                leaderless.max {
+                    ($0.probe.appliedIndex ?? 0, $0.probe.memberID ?? "")
+                        < ($1.probe.appliedIndex ?? 0, $1.probe.memberID ?? "")
+                }?.leaderlessList
+        }
+        for alarm in healthy.flatMap(\.alarms) where !seen.alarms.contains(alarm) {
+            seen.alarms.append(alarm)
+        }
+    }
+
+    /// An advertised URL such as localhost may lead to another server from here, so only responses
+    /// with the expected IDs count.
+    private func probeUnmanagedVoters(
+        _ record: ClusterRecord
+    ) async -> [(id: String, url: String, probe: Probe)] {
+        let endpoints = record.startedStrangers.flatMap { voter in
+            voter.clientURLs.map { (id: voter.id, url: $0) }
+        }
+        let probes = await greet(endpoints.map(\.url))
+        return zip(endpoints, probes).compactMap { endpoint, probe in
+            guard probe.memberID == endpoint.id, probe.clusterID == record.clusterID else {
+                return nil
+            }
+            return (endpoint.id, endpoint.url, probe)
+        }
+    }
+}

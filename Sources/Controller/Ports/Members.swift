@@ -1,0 +1,124 @@
+package import Planning
+
+/// The requests that the operator sends over etcd's API. Members are named by their client URLs.
+///
+/// No request is retried: a mutation whose response is lost may have been applied, and the next
+/// member list shows whether it was.
+package protocol Members: Sendable {
+    /// Probes members concurrently. The results are in the order of the URLs.
+    func look(at urls: [String]) async -> [MemberLook]
+
+    /// Probes unmanaged members, without sending credentials.
+    func greet(_ urls: [String]) async -> [Probe]
+
+    /// Whether the first of these members that can decide it refuses a read without credentials.
+    func requiresAuthentication(at urls: [String]) async -> Bool
+
+    /// The member list, confirmed by a quorum.
+    func list(from url: String) async throws(MemberError) -> MemberList
+
+    /// Returns the new member's id.
+    func addLearner(peerURL: String, through url: String) async throws(MemberError) -> String
+
+    func remove(_ id: String, through url: String) async throws(MemberError)
+
+    func promote(_ id: String, through url: String) async throws(MemberError)
+
+    func moveLeader(to id: String, from leader: String) async throws(MemberError)
+
+    /// - Parameter isStranger: The member is unmanaged, and gets no credentials.
+    func hash(
+        at revision: Int64,
+        of url: String,
+        isStranger: Bool
+    ) async throws(MemberError) -> HashComparison.Answer
+
+    /// The revision of a voter once it has applied all that was committed before this call.
+    func currentRevision(of url: String) async throws(MemberError) -> Int64
+
+    /// Drops history before a revision, and returns when that is done.
+    func compact(to revision: Int64, through url: String) async throws(MemberError)
+
+    func defragment(_ url: String) async throws(MemberError)
+
+    func disarm(_ alarm: Alarm, through url: String) async throws(MemberError)
+
+    /// Commits an entry that changes nothing. A quorum has then persisted the commit index of all
+    /// earlier entries, which Raft syncs only with the next entry (`MustSync` in etcd's raft).
+    func settle(through url: String) async throws(MemberError)
+
+    /// Closes all connections.
+    func close() async
+}
+
+extension Members {
+    /// For members that have no users, as in the simulator.
+    package func requiresAuthentication(at urls: [String]) async -> Bool { false }
+
+    package func hash(
+        at revision: Int64,
+        of url: String
+    ) async throws(MemberError) -> HashComparison.Answer {
+        try await hash(at: revision, of: url, isStranger: false)
+    }
+
+    /// A voter's revision. It is below `expected` only if the voter has skipped writes, and not if
+    /// it is merely slow to apply them.
+    ///
+    /// - Parameters:
+    ///   - probe: The voter's last probe.
+    ///   - expected: A revision that another member had before this call.
+    package func revision(
+        of url: String,
+        _ probe: Probe,
+        expecting expected: Int64
+    ) async throws(MemberError) -> Int64 {
+        let reported = probe.revision ?? 0
+        return reported >= expected ? reported : try await currentRevision(of: url)
+    }
+}
+
+/// What a member reported about itself and its cluster.
+package struct MemberLook: Hashable, Sendable {
+    package var probe: Probe
+    /// The member list, if a quorum confirmed it.
+    package var list: MemberList?
+    /// The member's local list, if it has no leader.
+    package var leaderlessList: MemberList?
+    package var alarms: [Alarm]
+
+    package init(
+        probe: Probe,
+        list: MemberList? = nil,
+        leaderlessList: MemberList? = nil,
+        alarms: [Alarm] = []
+    ) {
+        self.probe = probe
+        self.list = list
+        self.leaderlessList = leaderlessList
+        self.alarms = alarms
+    }
+}
+
+/// Why a request to a member failed.
+package struct MemberError: Error, Hashable, Sendable, CustomStringConvertible {
+    package enum Kind: Hashable, Sendable {
+        /// There is no such member.
+        case notFound
+        /// The request may succeed later.
+        case notYet
+        /// The request was sent, and may or may not have been applied.
+        case unclear
+        /// An earlier request had the same effect.
+        case alreadyDone
+        case refused
+    }
+
+    package let kind: Kind
+    package let description: String
+
+    package init(_ kind: Kind, _ description: String) {
+        self.kind = kind
+        self.description = description
+    }
+}

@@ -1,0 +1,51 @@
+package import ClusterAPI
+package import Planning
+
+/// Stores what the operator knows about one cluster: its record, status, events and journal.
+package protocol Records: Sendable {
+    var name: ClusterName { get }
+
+    /// Where the records are stored, for messages.
+    var location: String { get }
+
+    // MARK: - Record
+
+    /// Nil if the cluster has no record. Fields that an earlier release did not write get today's
+    /// defaults, permanently (safety rule 35).
+    func load() async throws(OperatorError) -> ClusterRecord?
+
+    /// Returns once the record is durable.
+    func save(_ record: ClusterRecord) async throws(OperatorError)
+
+    /// Stores the spec of a cluster that has no record, so that users can see why it is not up.
+    func saveDeclaration(_ cluster: EtcdCluster) async throws(OperatorError)
+
+    /// Removes everything stored for a cluster that was never created. Removes nothing and returns
+    /// false if there is any trace of a real cluster.
+    func removeDeclaration() async throws(OperatorError) -> Bool
+
+    // MARK: - Status
+
+    func status() async throws(OperatorError) -> ClusterStatus?
+
+    /// - Parameter creating: If false, fails when nothing is stored for the cluster: a discarded
+    ///   cluster must leave no trace (safety rule 11).
+    func saveStatus(_ status: ClusterStatus, creating: Bool) async throws(OperatorError)
+
+    /// Stores the cluster's `EtcdBackup` objects with their statuses.
+    func saveBackupRequests(_ requests: [EtcdBackup]) async throws(OperatorError)
+
+    // MARK: - Events and journal
+
+    func appendEvent(_ event: Event) async throws(OperatorError)
+
+    func journal() async throws(OperatorError) -> [JournalEntry]
+
+    func appendToJournal(_ entry: JournalEntry) async throws(OperatorError)
+
+    /// The entries of steps that had begun when the previous operator exited.
+    func unfinishedSteps() async -> [JournalEntry]
+
+    /// Best effort: a failure costs at most a journal line after a crash.
+    func saveUnfinishedSteps(_ entries: [JournalEntry]) async
+}

@@ -1,0 +1,106 @@
+package import ClusterAPI
+package import Planning
+
+/// Gives the members of one cluster their addresses, and runs them.
+package protocol Runtime: Sendable {
+    // MARK: - Addresses
+
+    /// Chooses addresses for the first members of a new cluster.
+    func place(
+        members count: Int,
+        in network: ClusterSpec.Network,
+        uid: String
+    ) async throws(OperatorError) -> [ClusterRecord.Slot]
+
+    /// The addresses of a cluster that has never run: the recorded ones, or others if the runtime
+    /// chose them and one has been taken since.
+    func confirmPlacement(
+        of record: ClusterRecord
+    ) async throws(OperatorError) -> [ClusterRecord.Slot]
+
+    /// Chooses an address for one more member.
+    func placeNewMember(
+        of record: ClusterRecord,
+        in network: ClusterSpec.Network
+    ) async throws(OperatorError) -> ClusterRecord.Slot
+
+    /// Keeps the recorded addresses from being given to another cluster.
+    func reserve(_ record: ClusterRecord) async
+
+    /// Frees the addresses of a cluster that was deleted, or whose record could not be saved.
+    func release(uid: String) async
+
+    /// Why the etcd at this client URL cannot be adopted; nil if it can.
+    func adoptionBlocker(at clientURL: String) async -> String?
+
+    // MARK: - Observing
+
+    /// Finds members that are already running. Called once before each observation.
+    func refresh() async throws(OperatorError)
+
+    /// The member's exits since the last call, oldest first.
+    func takeExits(of member: String) async -> [MemberExit]
+
+    func observe(_ member: String) async -> ProcessObservation
+
+    /// The number of slow WAL syncs that the member has logged since the last call.
+    func takeSlowSyncs(of member: String) async -> Int
+
+    /// Describes each process that uses data of this cluster that belongs to none of these members.
+    func strays(besides members: [String]) async -> [String]
+
+    // MARK: - Starting and stopping
+
+    /// Makes ready everything that a start needs, and throws if the member could not run. Called
+    /// before the start is recorded, so that a failure here leaves the member unlaunched.
+    func provide(for member: ClusterRecord.Member) async throws(OperatorError)
+
+    /// Starts a member, unless its data is in use.
+    ///
+    /// - Parameter binary: As `ProgramStore` returned it.
+    /// - Returns: A description of what was started, for the journal.
+    func start(
+        _ member: ClusterRecord.Member,
+        binary: String,
+        arguments: [String],
+        as state: InitialState
+    ) async throws(OperatorError) -> String
+
+    /// Asks a member to exit, and kills it once it has been asked for `gracePeriod`. Does not wait:
+    /// the exit shows in `takeExits`.
+    ///
+    /// - Returns: A description of what was signaled, for the journal; nil if nothing was.
+    func stop(_ member: String, gracePeriod: Duration) async throws(OperatorError) -> String?
+}
+
+/// What runs for one member.
+package struct ProcessObservation: Hashable, Sendable {
+    package var state: ProcessState
+    /// It was asked to exit and has not done so yet.
+    package var isStopping: Bool
+    /// When it was killed for not exiting, on the monotonic clock.
+    package var killedAt: Duration?
+
+    package init(state: ProcessState, isStopping: Bool = false, killedAt: Duration? = nil) {
+        self.state = state
+        self.isStopping = isStopping
+        self.killedAt = killedAt
+    }
+}
+
+/// One exit of a member.
+package struct MemberExit: Hashable, Sendable {
+    package let cause: ExitCause
+    /// On the monotonic clock.
+    package let at: Duration
+    package let ranFor: Duration
+    /// The runtime started this process and saw it exit, so nothing else can have run since.
+    package let witnessed: Bool
+
+    package init(cause: ExitCause, at: Duration, ranFor: Duration, witnessed: Bool) {
+        self.cause = cause
+        self.at = at
+        self.ranFor = ranFor
+        self.witnessed = witnessed
+    }
+}

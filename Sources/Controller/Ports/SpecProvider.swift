@@ -1,0 +1,42 @@
+package import ClusterAPI
+package import Planning
+
+/// Supplies what users have declared for one cluster.
+package protocol SpecProvider: Sendable {
+    /// Nil if the source has never declared the cluster.
+    ///
+    /// - Parameter now: On the monotonic clock.
+    func current(at now: Duration) async -> DeclaredSpec?
+
+    /// Publishes why the running cluster cannot take the spec that `current` last returned, or nil
+    /// if it can.
+    func report(refusal: String?) async
+}
+
+/// The latest valid declaration of a cluster, and the state of its source.
+package struct DeclaredSpec: Sendable {
+    package typealias Resolver = @Sendable (ClusterRecord) throws(SpecProblem) -> EtcdCluster
+
+    /// With this release's defaults.
+    package let cluster: EtcdCluster
+    /// The same declaration with the defaults that an existing cluster keeps (safety rule 35).
+    package let resolve: Resolver
+    /// Names the source in messages and in the record.
+    package let source: String
+    /// Distinguishes a removed declaration from a replaced or unmounted source.
+    package var sourceIdentity: FileIdentity?
+    /// Set while the source no longer declares the cluster.
+    package var missing: SpecMissing?
+    /// Why the source's current text is not in effect.
+    package var rejection: String?
+    /// Why the source cannot be read.
+    package var readError: String?
+    package var warnings: [String] = []
+    package var backupRequests: [EtcdBackup] = []
+
+    package init(_ cluster: EtcdCluster, source: String, resolve: @escaping Resolver) {
+        self.cluster = cluster
+        self.source = source
+        self.resolve = resolve
+    }
+}

@@ -1,0 +1,165 @@
+package import ClusterAPI
+package import Planning
+
+/// Reads the members' data at rest. No method changes anything.
+package protocol VolumeReader: Sendable {
+    /// What the member's volume holds (safety rule 5, proven loss).
+    func state(of member: String, in record: ClusterRecord) async -> DirectoryState
+
+    /// - Parameter isRunning: The runtime has a process for the member.
+    func observe(
+        _ member: ClusterRecord.Member,
+        in record: ClusterRecord,
+        isRunning: Bool
+    ) async -> VolumeObservation
+
+    /// Free space for the record, and on the other disks that members use or may use.
+    func space(of record: ClusterRecord) async -> (own: DiskSpace?, others: [DiskSpace])
+
+    /// What exists of a cluster that has no record.
+    func leftovers() async -> Leftovers
+
+    /// Where the WAL of a stopped member ends. Throws `.damaged` if the WAL is corrupt.
+    func walEnd(of member: String) async throws(OperatorError) -> WALEnd
+
+    /// Whether an embedded member's data has authentication enabled. The member may be running.
+    func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool
+}
+
+package struct VolumeObservation: Hashable, Sendable {
+    package var state: DirectoryState
+    /// Why the data counts as in use although the runtime has no process for it.
+    package var lockedBy: String?
+    /// The member runs and has a WAL, but its database file is gone.
+    package var lacksDatabase = false
+    /// The size of a running learner's data, in bytes.
+    package var received: Int64?
+
+    package init(state: DirectoryState) {
+        self.state = state
+    }
+}
+
+/// Traces of a cluster without a record. Any of them forbids a bootstrap (safety rule 11).
+package struct Leftovers: Hashable, Sendable {
+    package var descriptions: [String] = []
+    /// The record as the members' copies have it, if they agree.
+    package var rebuilt: ClusterRecord?
+
+    package init() {}
+}
+
+/// Keeps the members' data. No method moves, writes or deletes data that a process uses (safety
+/// rule 12, proven stopped), and each can be repeated after a crash.
+package protocol Volumes: VolumeReader {
+    /// Upkeep of the runtime's own files, before each observation. It never touches members' data.
+    func maintain(_ record: ClusterRecord) async
+
+    /// Where the cluster's data is, for messages.
+    var location: String { get }
+
+    /// Where a member's data is, for messages.
+    func location(of member: String) -> String
+
+    // MARK: - Creating
+
+    /// The uids of deleted clusters that had this one's name; nil if there are none. Throws if
+    /// there is data of one that is not known to be deleted (safety rule 11).
+    func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]?
+
+    /// Marks the storage as a new cluster's, before its record is saved.
+    func initialize(uid: String) async throws(OperatorError)
+
+    /// The disks that the spec names and that cannot take a new member now.
+    func missingDisks(of spec: ClusterSpec) async -> [String]
+
+    /// Creates the member's volume if necessary, and writes its identity and the record to it.
+    func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError)
+
+    /// Updates the members' copies of the record, and returns the failures. They matter only if
+    /// the record itself is lost.
+    func updateCopies(of record: ClusterRecord) async -> [OperatorError]
+
+    // MARK: - Checking
+
+    /// Throws unless it is proven that no process uses the data, even one that the runtime cannot
+    /// see.
+    func checkUnused(_ member: String) async throws(OperatorError)
+
+    /// Like `checkUnused`, but accepts data whose own disk has failed and cannot be locked.
+    func checkMovable(_ member: String) async throws(OperatorError)
+
+    /// The cluster version in an upstream etcd member's database; nil if it has none.
+    func clusterVersion(in member: String) async throws(OperatorError) -> EtcdVersion?
+
+    /// Marks an upstream etcd member as damaged, and throws, if its WAL has lost entries.
+    func verifyWAL(
+        of member: String,
+        binary: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError)
+
+    /// Marks the data as corrupt, so that no later operator starts a member on it.
+    func markDamaged(_ member: String, because reason: String) async throws(OperatorError)
+
+    // MARK: - Moving and deleting
+
+    /// Moves a member's misplaced data from the place of `source` to the free place of `target`.
+    ///
+    /// - Returns: False if the data is not at `source` any more.
+    func move(
+        _ member: String,
+        from source: String,
+        to target: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> Bool
+
+    /// - Returns: The data's place in the trash; nil if there was no data left.
+    func moveToTrash(
+        _ member: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> String?
+
+    /// Moves the whole cluster to the trash, with its record, and returns its place there.
+    func discard(_ record: ClusterRecord) async throws(OperatorError) -> String
+
+    /// Deletes data from the trash. What cannot be deleted is left out of `space` for a while.
+    func purge(_ trash: String) async throws(OperatorError)
+
+    // MARK: - Recovery
+
+    /// Throws unless there is free space for a recovery from this member (safety rule 9).
+    func checkSpaceToSalvage(_ member: String) async throws(OperatorError)
+
+    /// Takes a snapshot of a copy of the member's data. Throws `.damaged` if the data is corrupt,
+    /// and `.process` if the attempt failed for a reason that may lie in the data.
+    ///
+    /// - Parameter etcd: The member's binary; nil for an embedded member.
+    func salvage(_ member: String, etcd: String?) async throws(OperatorError) -> Recovery.Salvaged
+
+    /// Creates the data of a new cluster's only member. Throws as `salvage` does.
+    ///
+    /// - Parameter record: The old cluster's. No copy may name the new one before it has data.
+    func seed(
+        _ member: ClusterRecord.Member,
+        from snapshot: Recovery.Salvaged,
+        token: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError)
+
+    /// Marks the data of the members that a recovery replaced, so that none can start on it, and
+    /// moves it to the trash.
+    func retireOldMembers(of record: ClusterRecord) async throws(OperatorError)
+
+    /// Hands the snapshot that a restore salvaged, if any, to the next backup (safety rule 8).
+    func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError)
+
+    /// Deletes what `salvage` made. If a process still uses it, stops that and returns false.
+    func clearRecoveryWork() async throws(OperatorError) -> Bool
+
+    /// Deletes what `seed` made. If a process still uses it, stops that and returns false.
+    func clearSeed(_ member: String) async throws(OperatorError) -> Bool
+
+    /// Deletes the operator's copies of the snapshot that a finished recovery may have fetched.
+    func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError)
+}

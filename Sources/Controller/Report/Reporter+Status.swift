@@ -1,0 +1,63 @@
+import ClusterAPI
+import Logging
+import Planning
+
+extension Reporter {
+    /// Writes the status, and emits events for changes of availability and member health.
+    func updateStatus(_ seen: Observation, _ plan: Plan, failure: String?) async {
+        var previous = statusWriter.last
+        if case .absent = seen.record {
+            // A user may have removed the stored status to allow a new bootstrap.
+            previous = try? await records.status()
+        }
+        let new = Planning.status(of: seen, plan: plan, failure: failure, previous: previous)
+        let outcome = await statusWriter.write(new)
+        if let error = outcome.failure { logError("cannot write the status", error) }
+        guard outcome.isNew else { return }
+        await reportAvailability(previous, new)
+        for member in new.members {
+            let old = previous?.members.first { $0.name == member.name }
+            if old?.health != member.health { await reportHealth(of: member) }
+        }
+    }
+
+    func updateBackupRequests(_ requests: [EtcdBackup], _ seen: Observation) async {
+        let updated = requests.map { request in
+            var request = request
+            request.status = seen.backupRequestStatus(request.metadata.name)
+            return request
+        }
+        // A cluster that was never created must leave no trace (safety rule 11).
+        guard case .read = seen.record, updated != savedBackupRequests else { return }
+        do throws(OperatorError) {
+            try await records.saveBackupRequests(updated)
+            savedBackupRequests = updated
+        } catch {
+            noteError(error)
+        }
+    }
+
+    /// Reports the start and end of an outage. A planned one has a reason other than `NotServing`.
+    private func reportAvailability(_ old: ClusterStatus?, _ new: ClusterStatus) async {
+        guard let before = old?.condition(.available), let after = new.condition(.available),
+            before.status != after.status, old?.endpoints.isEmpty == false
+        else { return }
+        let outage = Reason.notServing.rawValue
+        if after.reason == outage, after.status == .false {
+            await emitOrLog(.warning, .notServing, "the cluster is unavailable: \(after.message)")
+        } else if before.reason == outage, after.status == .true {
+            let message = "the cluster is available again: \(after.message)"
+            await emitOrLog(.normal, .servingAgain, message)
+        }
+    }
+
+    private func reportHealth(of member: MemberStatus) async {
+        switch member.health {
+        case .healthy: await emitOrLog(.normal, .memberServing, "\(member.name) is healthy")
+        case .unhealthy:
+            let message = "\(member.name) is unhealthy: \(member.message)"
+            await emitOrLog(.warning, .memberUnhealthy, message)
+        case .starting, .notServing, .stopped, .unknown: return
+        }
+    }
+}

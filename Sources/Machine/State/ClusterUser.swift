@@ -1,0 +1,64 @@
+import Backup
+import ClusterAPI
+package import Controller
+package import EtcdClient
+package import MemberClient
+package import NIOCore
+import NIOPosix
+import Storage
+
+extension ClusterDirectory {
+    /// Who the operator is to members that ask for a name: what `spec.auth.credentialsFile` says at
+    /// this moment. Nil where the spec names no file.
+    package func user() throws(OperatorError) -> EtcdUser? {
+        guard let path = try resourceWithoutStatus()?.spec.auth.credentialsFile else { return nil }
+        try checkSecret(path)
+        let bytes = try onDisk { () throws(DiskError) in
+            try FileDisk().read(path, maxSize: 64 << 10)
+        }
+        guard let user = etcdUser(inFile: bytes) else {
+            throw OperatorError(
+                .refused,
+                "the credentials file must contain one line with a user name and password",
+                at: path,
+                remedy: "use the format NAME:PASSWORD, as for `etcdctl --user`"
+            )
+        }
+        return user
+    }
+
+    /// The value for `ETCDCTL_USER`. etcdctl tries only one password, so white space around it is
+    /// kept if a member confirms that it belongs to the password.
+    package func etcdctlUser(at endpoints: [String]) async throws(OperatorError) -> String? {
+        guard let user = try user() else { return nil }
+        if let line = user.untrimmedLine, let exact = EtcdUser(parsing: line) {
+            for url in endpoints {
+                let client = EtcdClient(endpoint: url, group: MultiThreadedEventLoopGroup.singleton)
+                let isAccepted = await client.accepts(exact, timeout: .seconds(2))
+                await client.close()
+                if isAccepted { return line }
+            }
+        }
+        return "\(user.name):\(user.password)"
+    }
+}
+
+/// The user in a credentials file, without stray white space; nil unless the file has exactly one
+/// line of the form `NAME:PASSWORD`.
+package func etcdUser(inFile bytes: [UInt8]) -> EtcdUser? {
+    let lines = decodedText(bytes).split(whereSeparator: \.isNewline).filter {
+        !trimmed($0).isEmpty
+    }
+    guard lines.count == 1, let exact = EtcdUser(parsing: lines[0]) else { return nil }
+    let line = "\(trimmed(exact.name)):\(trimmed(exact.password))"
+    guard var user = EtcdUser(parsing: line), user != exact else { return exact }
+    user.untrimmedLine = String(lines[0])
+    return user
+}
+
+extension EtcdMembers {
+    /// The members of a cluster, to which the operator is who the spec says.
+    package convenience init(of cluster: ClusterDirectory, group: any EventLoopGroup) {
+        self.init(group: group) { try cluster.user() }
+    }
+}

@@ -1,0 +1,29 @@
+import EtcdClient
+import EtcdProto
+import FoundationEssentials
+import NIOCore
+import NIOPosix
+
+extension EtcdMembers {
+    package func requiresAuthentication(at urls: [String]) async -> Bool {
+        var request = RangeRequest()
+        request.key = Data("health".utf8)
+        // A member can then respond without a leader.
+        request.serializable = true
+        for url in urls {
+            // A shared client may hold a token, which would hide the refusal.
+            let client = EtcdClient(endpoint: url, group: MultiThreadedEventLoopGroup.singleton)
+            var isRefused: Bool?
+            do throws(EtcdClientError) {
+                _ = try await client.range(request, timeout: .seconds(2))
+                isRefused = false
+            } catch {
+                // After any other error the next member decides.
+                if "\(error.status)".contains("user name is empty") { isRefused = true }
+            }
+            await client.close()
+            if let isRefused { return isRefused }
+        }
+        return false
+    }
+}

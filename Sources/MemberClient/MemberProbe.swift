@@ -1,0 +1,180 @@
+import Controller
+import EtcdClient
+import EtcdProto
+import NIOCore
+import Planning
+
+/// Asks one member how it is, through nothing but etcd's API.
+struct MemberProbe {
+    let client: EtcdClient
+    var timeout = TimeAmount.seconds(2)
+    /// Whether the way to the member's port is open, asked when it answers nothing.
+    let isWithinReach: @Sendable () async -> Bool
+
+    /// All that one look at a member gives.
+    func look() async -> MemberLook {
+        let probe = await probe()
+        // Without a leader ID, Status was rejected, and so would the member list be.
+        if probe.verdict == .noLeader, probe.leaderID != nil {
+            let list = await memberList(of: probe, isConfirmed: false)
+            return MemberLook(probe: probe, leaderlessList: list)
+        }
+        guard probe.isServing, !probe.isLearner else { return MemberLook(probe: probe) }
+        let alarms = probe.verdict == .servingWithAlarm ? await alarms() : []
+        let list = await memberList(of: probe, isConfirmed: true)
+        return MemberLook(probe: probe, list: list, alarms: alarms)
+    }
+
+    /// Probes a learner again, with a token from `voter`.
+    func look(loggingInThrough voter: EtcdClient) async -> MemberLook {
+        do throws(EtcdClientError) {
+            try await client.logIn(through: voter, timeout: timeout)
+        } catch {
+            return MemberLook(probe: .learnerWithoutToken(because: error.description))
+        }
+        return await look()
+    }
+
+    /// The status of an unmanaged member. The client has no user, so a rejection is expected.
+    func unmanagedStatus() async -> Probe {
+        var probe = await status()
+        if probe.verdict == .refusedMe, probe.memberID != nil {
+            probe.verdict = .serving
+            probe.message = ""
+        }
+        return probe
+    }
+
+    /// The member's own view of its state, which needs no quorum.
+    private func status() async -> Probe {
+        let answer: StatusResponse
+        do throws(EtcdClientError) {
+            answer = try await client.status(timeout: timeout)
+        } catch {
+            return await status(after: error)
+        }
+        var probe = Probe(.serving)
+        probe.clusterID = "\(ClusterID(rawValue: answer.header.clusterID))"
+        probe.memberID = "\(MemberID(rawValue: answer.header.memberID))"
+        probe.leaderID = "\(MemberID(rawValue: answer.leader))"
+        probe.revision = answer.header.revision
+        probe.dbSize = answer.dbSize
+        probe.dbSizeInUse = answer.dbSizeInUse
+        probe.version = answer.version
+        probe.isLearner = answer.isLearner
+        probe.term = answer.raftTerm
+        probe.appliedIndex = answer.raftAppliedIndex
+        if answer.leader == 0 {
+            probe.verdict = .noLeader
+            probe.message = "no known leader"
+            return probe
+        }
+        if !answer.errors.isEmpty {
+            probe.verdict = .servingWithAlarm
+            probe.message = answer.errors.joined(separator: "; ")
+        }
+        return probe
+    }
+
+    /// What can be found out about a member whose Status request failed.
+    private func status(after failure: EtcdClientError) async -> Probe {
+        if failure.isFromLearner { return .learnerWithoutToken(because: "no voter is healthy") }
+        let verdict = MemberProbe.verdict(failure, answered: failure.isLoginFailure)
+        var probe = Probe(verdict, message: "\(failure.status)")
+        if verdict == .unreachable {
+            probe.isWithinReach = await isWithinReach()
+            return probe
+        }
+        // If this fails too, the first failure is the one to report.
+        guard let status = try? await client.anonymousStatus(timeout: timeout) else { return probe }
+        probe.clusterID = "\(ClusterID(rawValue: status.header.clusterID))"
+        probe.memberID = "\(MemberID(rawValue: status.header.memberID))"
+        probe.revision = status.header.revision
+        probe.term = status.header.raftTerm
+        if !status.hasQuorum {
+            probe.verdict = .noLeader
+            probe.message = "no leader with a quorum"
+        }
+        return probe
+    }
+
+    /// Status first; then a linearizable read, which is what clients need. A learner answers none,
+    /// and need not.
+    private func probe() async -> Probe {
+        var probe = await status()
+        guard probe.isServing, !probe.isLearner else { return probe }
+        do throws(EtcdClientError) {
+            let reader = try await client.health(timeout: timeout)
+            if let reader, "\(reader)" != probe.memberID {
+                probe.verdict = .unknown
+                probe.message = "two different members respond at this address"
+            }
+        } catch {
+            // The alarm CORRUPT forbids reads; whoever says so takes part in the quorum that did.
+            if probe.verdict == .servingWithAlarm, "\(error.status)".contains("corrupt") {
+                return probe
+            }
+            probe.verdict = MemberProbe.verdict(error, answered: true)
+            probe.message = "\(error.status)"
+        }
+        probe.hasUsers = await client.isIntroduced
+        return probe
+    }
+
+    /// The members as a quorum knows them; nil when this member could not ask one. Before 3.5 it
+    /// is what the member itself knows, which after the linearizable read of `probe` is as good, if
+    /// it is the same member that answers (safety rule 20).
+    ///
+    /// - Parameter isConfirmed: False: what the member itself knows will do.
+    private func memberList(of probe: Probe, isConfirmed: Bool) async -> MemberList? {
+        do throws(EtcdClientError) {
+            let answer = try await client.memberList(linearizable: isConfirmed, timeout: timeout)
+            let id = "\(MemberID(rawValue: answer.header.memberID))"
+            return id == probe.memberID ? MemberList(answer) : nil
+        } catch {
+            return nil
+        }
+    }
+
+    /// The alarms of the whole cluster; none when they cannot be had.
+    private func alarms() async -> [Alarm] {
+        var request = AlarmRequest()
+        request.action = .get
+        do throws(EtcdClientError) {
+            return try await client.alarm(request, timeout: timeout).alarms.compactMap { alarm in
+                let id = "\(MemberID(rawValue: alarm.memberID))"
+                return switch alarm.alarm {
+                case .nospace: Alarm(.noSpace, memberID: id)
+                case .corrupt: Alarm(.corrupt, memberID: id)
+                case .none, .UNRECOGNIZED: nil
+                }
+            }
+        } catch {
+            return []
+        }
+    }
+
+    /// etcd's texts are part of its API, and name the cause more exactly than the code.
+    private static func verdict(_ error: EtcdClientError, answered: Bool) -> Probe.Verdict {
+        let text = "\(error.status)"
+        let refusals = [
+            "Unauthenticated", "PermissionDenied", "auth: ", "user name is empty",
+            "authentication failed",
+        ]
+        if refusals.contains(where: text.contains) { return .refusedMe }
+        let leaderless = ["no leader", "leader changed", "request timed out"]
+        if answered || leaderless.contains(where: text.contains) { return .noLeader }
+        return .unreachable
+    }
+}
+
+extension Probe {
+    /// The member is a learner that reports its status only for a token, which it cannot issue.
+    var needsTokenFromVoter: Bool { verdict == .unknown && isLearner }
+
+    fileprivate static func learnerWithoutToken(because reason: String) -> Probe {
+        var probe = Probe(.unknown, message: "cannot get an auth token for the learner: \(reason)")
+        probe.isLearner = true
+        return probe
+    }
+}

@@ -1,0 +1,78 @@
+import ClusterAPI
+package import Controller
+package import Logging
+package import Machine
+package import Planning
+
+/// A `ClusterWorker` wired to the spec files, state directory and processes of one machine.
+package struct LocalWorker: Sendable {
+    package let worker: ClusterWorker
+    private let specs: CatalogSpecs
+
+    /// - Parameters:
+    ///   - trash: Where discarded clusters go.
+    ///   - backupWork: If nil, no backup job runs.
+    package init(
+        _ directory: ClusterDirectory,
+        trash: String,
+        catalog: @escaping @Sendable () async -> SpecCatalog,
+        processes: any ProcessHost,
+        members: any Members,
+        programs: any ProgramStore,
+        tools: any RecoveryTools,
+        ports: Ports,
+        adoptionBlocker: @escaping @Sendable (String) -> String? = Overseer.objection,
+        ballast: Ballast? = nil,
+        backupWork: (any BackupWork)? = nil,
+        fleet: Fleet = Fleet(),
+        planner: @escaping @Sendable (Observation) -> Plan = Planning.plan,
+        clocks: Clocks = .machine,
+        newUID: @escaping @Sendable () -> String = randomUID,
+        background: @escaping ClusterWorker.Background = { body in
+            _ = Task { await OwnThread.run(body) }
+        },
+        progress: AsyncStream<Progress>.Continuation,
+        logger: Logger
+    ) {
+        let runtime = ProcessRuntime(
+            directory,
+            processes: processes,
+            ports: ports,
+            adoptionBlocker: adoptionBlocker
+        )
+        let volumes = DirectoryVolumes(
+            directory,
+            trash: trash,
+            processes: processes,
+            tools: tools,
+            programs: programs,
+            ballast: ballast,
+            clocks: clocks,
+            logger: logger
+        )
+        let executor = Executor(
+            records: DirectoryRecords(directory),
+            runtime: runtime,
+            volumes: volumes,
+            members: members,
+            programs: programs,
+            clocks: clocks,
+            newUID: newUID,
+            logger: logger
+        )
+        specs = CatalogSpecs(of: directory.name, catalog: catalog)
+        worker = ClusterWorker(
+            specs: specs,
+            executor: executor,
+            backups: DirectoryBackups(directory: directory),
+            backupWork: backupWork,
+            fleet: fleet,
+            planner: planner,
+            progress: progress,
+            background: background
+        )
+    }
+
+    /// Why a spec that is valid in itself cannot be applied to this cluster.
+    package var rejection: SpecRejection? { specs.rejection }
+}

@@ -1,0 +1,104 @@
+package import ClusterAPI
+package import Controller
+package import Machine
+package import Planning
+import Synchronization
+
+/// Runs the members of one cluster as processes of this machine.
+package final class ProcessRuntime: Runtime {
+    let directory: ClusterDirectory
+    let processes: any ProcessHost
+    let ports: Ports
+    let blocker: @Sendable (String) -> String?
+    let logCounters = Mutex<[String: LogCounter]>([:])
+    /// Command lines with the listen addresses that `provide` resolved. A second DNS lookup could
+    /// fail after the start has been recorded.
+    private let resolvedArguments = Mutex<[[String]: [String]]>([:])
+
+    package init(
+        _ directory: ClusterDirectory,
+        processes: any ProcessHost,
+        ports: Ports,
+        adoptionBlocker: @escaping @Sendable (String) -> String? = Overseer.objection
+    ) {
+        self.directory = directory
+        self.processes = processes
+        self.ports = ports
+        blocker = adoptionBlocker
+    }
+
+    // MARK: - Addresses
+
+    package func place(
+        members count: Int,
+        in network: ClusterSpec.Network,
+        uid: String
+    ) async throws(OperatorError) -> [ClusterRecord.Slot] {
+        try ports.allocate(count, in: network, uid: uid)
+    }
+
+    package func confirmPlacement(
+        of record: ClusterRecord
+    ) async throws(OperatorError) -> [ClusterRecord.Slot] {
+        do throws(OperatorError) {
+            try ports.probe(record.slots)
+            return record.slots
+        } catch {
+            let network = record.applied.spec.network
+            guard error.code == .portInUse, network.basePort == 0 else { throw error }
+            return try ports.allocate(record.slots.count, in: network, uid: record.uid)
+        }
+    }
+
+    package func placeNewMember(
+        of record: ClusterRecord,
+        in network: ClusterSpec.Network
+    ) async throws(OperatorError) -> ClusterRecord.Slot {
+        try ports.extend(record, in: network)
+    }
+
+    package func reserve(_ record: ClusterRecord) async { ports.reserve(record) }
+
+    package func release(uid: String) async { ports.release(uid: uid) }
+
+    package func adoptionBlocker(at clientURL: String) async -> String? { blocker(clientURL) }
+
+    // MARK: - Starting and stopping
+
+    package func provide(for member: ClusterRecord.Member) async throws(OperatorError) {
+        try ports.probe([member.slot])
+        guard let arguments = (member.next ?? member.launch)?.arguments else { return }
+        let resolved = try ListenAddress.resolve(in: arguments, host: member.slot.address)
+        resolvedArguments.withLock { $0[arguments] = resolved }
+    }
+
+    package func start(
+        _ member: ClusterRecord.Member,
+        binary: String,
+        arguments: [String],
+        as state: InitialState
+    ) async throws(OperatorError) -> String {
+        var command: [String]
+        if let resolved = resolvedArguments.withLock({ $0.removeValue(forKey: arguments) }) {
+            command = resolved
+        } else {
+            command = try ListenAddress.resolve(in: arguments, host: member.slot.address)
+        }
+        let files = directory.member(member.name)
+        // The data's path is not recorded, because the state directory may be moved.
+        command += ["--data-dir=\(files.data)", "--initial-cluster-state=\(state.rawValue)"]
+        let id = try processes.start(binary, command, data: files.data, log: files.log)
+        return "process \(id)"
+    }
+
+    package func stop(
+        _ member: String,
+        gracePeriod: Duration
+    ) async throws(OperatorError) -> String? {
+        let data = directory.member(member).data
+        let process = processes.process(using: data)
+        guard try processes.stop(data, patience: gracePeriod), case .running(let id, _) = process
+        else { return nil }
+        return "process \(id)"
+    }
+}

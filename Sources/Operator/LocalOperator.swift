@@ -1,0 +1,352 @@
+import BackupJobs
+import ClusterAPI
+package import Controller
+import EtcdClient
+package import Logging
+package import Machine
+import MemberClient
+import NIOCore
+import NIOPosix
+import Planning
+import Storage
+import Synchronization
+
+/// The operator on one machine: keeps what the spec files declare running, until it is told to
+/// end. Its end leaves the members serving, unless `stopOnExit` is set.
+package final class LocalOperator: Sendable {
+    /// What happens, for a terminal; elements are dropped, oldest first, when nobody reads them.
+    package let progress: AsyncStream<Progress>
+    package let directory: StateDirectory
+
+    private let configuration: OperatorConfiguration
+    private let lock: StateLock
+    private let logger: Logger
+    private let report: AsyncStream<Progress>.Continuation
+    private let events: FileEvents
+    private let runtime: LocalRuntime
+    private let programs: MemberProgram
+    private let ports: Ports
+    private let specs: SpecWatcher
+    private let adopted: Int
+    private let fleet = Fleet()
+    private let ballast: Ballast
+    private let workers = Mutex<[ClusterName: LocalWorker]>([:])
+    private let specsChanged = Bell()
+
+    /// Takes the state directory and looks around; nothing is changed before `run`.
+    package init(_ configuration: OperatorConfiguration, logger: Logger) throws(OperatorError) {
+        self.configuration = configuration
+        self.logger = logger
+        try LocalOperator.check(configuration)
+        let place = configuration.stateDirectory
+        Ballast(path: absolutePath(place) + "/ballast", on: FileDisk()).giveBackIfFull()
+        directory = try StateDirectory(
+            creating: place,
+            withParents: place == OperatorConfiguration.defaultStateDirectory
+        )
+        lock = try directory.lock()
+        ballast = Ballast(path: directory.root + "/ballast", on: directory.disk)
+        (progress, report) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1024))
+        events = try FileEvents()
+        runtime = LocalRuntime(root: directory.root, events: events)
+        adopted = try runtime.adopt(ifOlderThan: .zero)
+        programs = MemberProgram(
+            folder: directory.root + "/bin",
+            embedded: configuration.memberBinary,
+            on: directory.disk,
+            events: events
+        )
+        let (catalog, records) = try directory.remembered(at: monotonicNow())
+        ports = Ports(records: records)
+        specs = try SpecWatcher(
+            paths: configuration.specPaths,
+            catalog: catalog,
+            events: events,
+            disk: directory.disk
+        )
+    }
+
+    /// At a first start a path that is not there is mistyped. Later it may be that of a spec that
+    /// was removed: known clusters go on without it (safety rule 10).
+    private static func check(_ configuration: OperatorConfiguration) throws(OperatorError) {
+        // What cannot be opened holds no cluster that could go on.
+        let known = try? StateDirectory(existing: configuration.stateDirectory).clusters()
+        guard known?.isEmpty ?? true else { return }
+        guard !configuration.specPaths.isEmpty else {
+            throw OperatorError(
+                .usage,
+                "no spec given, and the state directory has no clusters",
+                at: configuration.stateDirectory,
+                remedy: "pass a spec file or a directory of spec files"
+            )
+        }
+        for path in configuration.specPaths where realPath(path) == nil {
+            throw OperatorError(.notFound, "no such file or directory", at: path)
+        }
+    }
+
+    /// Runs until the task is cancelled.
+    package func run() async throws {
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        report.yield(
+            .started(
+                stateDirectory: directory.root,
+                isNew: directory.isNew,
+                adopted: adopted
+            )
+        )
+        let socket = ControlSocket.path(for: directory.root)
+        try lock.publish(socket: socket)
+        let control = ControlServer(
+            path: socket,
+            group: group,
+            perform: { [self] name, command throws(OperatorError) in
+                try await perform(command, on: name)
+            },
+            report: { [self] name in await currentReport(afterReconciling: name) },
+            logger: logger
+        )
+        var failure: (any Error)?
+        do {
+            try await withThrowingTaskGroup(of: Void.self) { tasks in
+                tasks.addTask { await LocalOperator.runToEnd { await self.specs.run() } }
+                tasks.addTask { await self.routeExits() }
+                tasks.addTask { try await control.run() }
+                tasks.addTask { await self.supervise(group) }
+                tasks.addTask { await self.watchWorkers() }
+                tasks.addTask { await LocalOperator.runToEnd { await self.beat() } }
+                if let address = configuration.metricsAddress {
+                    let metrics = MetricsServer(
+                        address: address,
+                        group: group,
+                        directory: directory,
+                        report: { [self] in currentReport() },
+                        logger: logger
+                    )
+                    tasks.addTask { await metrics.run() }
+                }
+                try await tasks.waitForAll()
+            }
+        } catch is CancellationError {
+            logger.debug("cancelled")
+        } catch {
+            failure = error
+        }
+        await leave()
+        try await group.shutdownGracefully()
+        lock.release()
+        report.finish()
+        if let failure { throw failure }
+    }
+
+    /// Ends the members when that was asked for, and says how many go on.
+    private func leave() async {
+        let data = runtime.users(below: directory.root + "/clusters")
+        guard configuration.stopOnExit else {
+            report.yield(.leaving(running: data.count, stopped: 0))
+            return
+        }
+        do {
+            // This task may be cancelled by now; what it has to wait for must not be.
+            let runtime = runtime
+            try await Task { try await runtime.stopAll(data, patience: .seconds(10)) }.value
+        } catch {
+            logger.error("cannot stop the members", metadata: ["error": "\(error)"])
+        }
+        let left = runtime.users(below: directory.root + "/clusters").count
+        report.yield(.leaving(running: left, stopped: data.count - left))
+    }
+
+    /// The end of a process wakes the worker of its cluster.
+    private func routeExits() async {
+        for await data in runtime.exits {
+            let all = workers.withLock { $0 }
+            for (name, local) in all where data.hasPrefix(directory.cluster(name).path + "/") {
+                local.worker.trigger()
+            }
+        }
+    }
+
+    /// Has a worker for each cluster that is declared or ever was.
+    private func supervise(_ group: MultiThreadedEventLoopGroup) async {
+        // Two looks accept every file that has not just changed, so that a cluster is not first
+        // taken for one whose spec is gone. Where that hangs it goes on with what was accepted.
+        let hasLooked = Latch()
+        Task {
+            await OwnThread.run { for _ in 0..<2 { _ = self.specs.look() } }
+            hasLooked.open()
+        }
+        if await !hasLooked.wait(atMost: .seconds(5)), !Task.isCancelled {
+            logger.warning("cannot read the spec files yet; check for a hung disk")
+        }
+        await withDiscardingTaskGroup { tasks in
+            var told: Set<String> = []
+            tellProblems(&told)
+            startWorkers(group, &tasks)
+            tasks.addTask { await LocalOperator.runToEnd { await self.logRejections() } }
+            for await _ in specs.changes {
+                specsChanged.ring()
+                tellProblems(&told)
+                startWorkers(group, &tasks)
+            }
+        }
+    }
+
+    /// Who waits for a disk that hangs cannot say so.
+    private func watchWorkers() async {
+        while !Task.isCancelled {
+            // Cancellation only ends the sleep early.
+            try? await Task.sleep(for: .seconds(10))
+            let all = workers.withLock { Array($0.values) }
+            for worker in all.map(\.worker) where worker.isStuck {
+                // The status may be on that disk.
+                Task { await OwnThread.run { await worker.reportIfStuck() } }
+            }
+        }
+    }
+
+    /// Reads only memory, so a full or hung disk cannot delay it.
+    private func currentReport() -> OperatorReport {
+        let all = workers.withLock { Array($0.values) }.sorted { $0.worker.name < $1.worker.name }
+        let refused = all.compactMap { $0.rejection }
+        let catalog = specs.current
+        return OperatorReport(
+            unsaved: all.compactMap { $0.worker.unsavedStatus },
+            rejections: catalog.rejections + refused,
+            specs: WatchedSpecs(paths: configuration.specPaths.map(absolutePath), catalog: catalog)
+        )
+    }
+
+    private func currentReport(afterReconciling name: ClusterName?) async -> OperatorReport {
+        if let name, let worker = workers.withLock({ $0[name]?.worker }) { await worker.refresh() }
+        return currentReport()
+    }
+
+    /// Also runs periodically, to retry failed writes and to pick up the workers' rejections.
+    private func logRejections() async {
+        var log = RejectionLog(directory)
+        while !Task.isCancelled {
+            do throws(OperatorError) {
+                try log.update(currentReport().rejections, at: wallNow())
+            } catch {
+                logger.error("cannot record rejected specs", metadata: ["error": "\(error)"])
+            }
+            await specsChanged.wait(atMost: .seconds(10))
+        }
+    }
+
+    private func tellProblems(_ told: inout Set<String>) {
+        let problems = specs.current.problems
+        for problem in problems where !told.contains(problem) {
+            report.yield(.specProblem(problem))
+            logger.warning("spec rejected", metadata: ["problem": "\(problem)"])
+        }
+        let notes = specs.current.notes
+        for note in notes where !told.contains(note) { report.yield(.specNote(note)) }
+        told = Set(problems + notes)
+    }
+
+    private func startWorkers(
+        _ group: MultiThreadedEventLoopGroup,
+        _ tasks: inout DiscardingTaskGroup
+    ) {
+        for declared in specs.current.clusters {
+            let name = declared.cluster.name
+            if let worker = workers.withLock({ $0[name]?.worker }) {
+                worker.trigger()
+                continue
+            }
+            let local = makeWorker(name, group)
+            workers.withLock { $0[name] = local }
+            tasks.addTask { [self] in
+                await LocalOperator.runToEnd { await local.worker.run() }
+                workers.withLock { _ = $0.removeValue(forKey: name) }
+                // Cancelled: the operator ends. Else the cluster was discarded.
+                if !Task.isCancelled { specs.forget(name) }
+            }
+        }
+    }
+
+    /// Where a disk hangs the operator does not wait for the end of that: the next one has to come.
+    private static func runToEnd(_ body: @escaping @Sendable () async -> Void) async {
+        let ended = Latch()
+        let work = Task {
+            await OwnThread.run(body)
+            ended.open()
+        }
+        await withTaskCancellationHandler {
+            await ended.wait()
+        } onCancel: {
+            work.cancel()
+        }
+        guard Task.isCancelled else { return }
+        _ = await Task { await ended.wait(atMost: .seconds(10)) }.value
+    }
+
+    private func makeWorker(_ name: ClusterName, _ group: MultiThreadedEventLoopGroup)
+        -> LocalWorker
+    {
+        let cluster = directory.cluster(name)
+        let members = EtcdMembers(of: cluster, group: group)
+        return LocalWorker(
+            cluster,
+            trash: directory.root + "/trash",
+            catalog: { [specs] in specs.current },
+            processes: runtime,
+            members: members,
+            programs: programs,
+            tools: MemberTools(
+                events: events,
+                programs: programs,
+                members: members,
+                disk: directory.disk
+            ),
+            ports: ports,
+            ballast: ballast,
+            backupWork: BackupProcess(
+                cluster: cluster,
+                stateDirectory: directory.root,
+                memberBinary: programs.embeddedPath,
+                events: events
+            ),
+            fleet: fleet,
+            progress: report,
+            logger: logger
+        )
+    }
+
+    private func perform(_ command: ClusterCommand, on name: ClusterName)
+        async throws(OperatorError)
+    {
+        guard let worker = workers.withLock({ $0[name]?.worker }) else {
+            throw OperatorError(.notFound, "cluster \(name) not found")
+        }
+        // One that hangs answers nobody, and whoever ends the operator must not wait for that.
+        let answered = Latch()
+        let answer = Task { () -> Result<Void, OperatorError> in
+            defer { answered.open() }
+            do throws(OperatorError) {
+                return .success(try await worker.perform(command))
+            } catch {
+                return .failure(error)
+            }
+        }
+        await answered.wait()
+        guard answered.isOpen else { throw OperatorError(.control, "the operator is stopping") }
+        try await answer.value.get()
+    }
+
+    /// Others see by the time of a file that the operator is at work.
+    private func beat() async {
+        while !Task.isCancelled {
+            do throws(OperatorError) {
+                try directory.beat()
+            } catch {
+                // Then it looks as if it hung, which is not far from the truth.
+                logger.debug("cannot write the heartbeat", metadata: ["error": "\(error)"])
+            }
+            // Cancellation only ends the sleep early.
+            try? await Task.sleep(for: StateDirectory.heartbeatInterval)
+        }
+    }
+}

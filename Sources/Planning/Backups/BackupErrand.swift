@@ -1,0 +1,44 @@
+package import ClusterAPI
+
+/// Backup work that runs in the background.
+package enum BackupErrand: Hashable, Sendable {
+    /// Take a full backup.
+    case take(BackupOrder)
+    /// Check what the store holds.
+    case look
+    /// Write the delta log, until something ends it.
+    case follow
+    /// Fetch and verify the snapshot of a restore.
+    case fetch(ClusterSpec.Restore)
+    /// Restore the latest backup into a scratch member.
+    case drill
+
+    /// A cluster runs one job of each kind at a time.
+    package enum Kind: Hashable, Sendable {
+        case upkeep
+        case following
+        case fetching
+        case drilling
+    }
+
+    package var kind: Kind {
+        switch self {
+        case .take, .look: .upkeep
+        case .follow: .following
+        case .fetch: .fetching
+        case .drill: .drilling
+        }
+    }
+}
+
+extension BackupErrand: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .take(let order): "take a backup: \(order.reason)"
+        case .look: "check the backup store"
+        case .follow: "start the delta log"
+        case .fetch(let restore): "fetch the snapshot for restore \(restore.id)"
+        case .drill: "run a restore drill"
+        }
+    }
+}

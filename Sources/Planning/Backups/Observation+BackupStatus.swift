@@ -1,0 +1,141 @@
+package import ClusterAPI
+
+extension Observation {
+    /// What became of the backups that were asked for by an `EtcdBackup`, by its name.
+    package func backupRequestStatus(_ request: String) -> EtcdBackup.Status {
+        guard let backups else {
+            return .init(.pending, message: "cluster \(name) has no spec.backup.store")
+        }
+        guard let backup = backups.requested[request] else {
+            return .init(
+                .pending,
+                message: backups.underWay ?? backups.failure ?? hindranceToBackups
+            )
+        }
+        var status = EtcdBackup.Status(.taken)
+        status.backup = backup.name
+        status.time = backup.time
+        status.revision = backup.revision
+        status.size = backup.size
+        return status
+    }
+
+    /// Why none can be taken now; nil when one can.
+    private var hindranceToBackups: String? {
+        guard case .read(let record) = record, record.phase == .bootstrapped else {
+            return "the cluster is not bootstrapped yet"
+        }
+        if spec.paused { return "the cluster is paused" }
+        if record.desired != .up || spec.replicas == 0 { return "the cluster is down" }
+        return VoterSet(self).hasQuorum ? nil : "the cluster has no quorum"
+    }
+
+    /// What the status says of backups; nil where the spec names no store.
+    var backupStatus: BackupStatus? {
+        guard let backups else { return nil }
+        var status = BackupStatus(store: backups.store)
+        status.count = backups.count
+        status.last = backups.last?.name
+        status.time = backups.last?.time
+        status.revision = backups.last?.revision
+        status.size = backups.last?.size
+        status.next = backups.next
+        status.underWay = backups.underWay ?? backups.drilling
+        status.message = backups.failure ?? backups.problems.first ?? backups.zoneProblem
+        status.message = status.message ?? backups.warnings.first
+        if spec.backup.continuous.isEnabled, let log = backups.log {
+            let gap = log.gap(at: now.wall) ?? backups.closedGap
+            status.log = BackupStatus.Log(
+                first: log.first,
+                revision: log.revision,
+                time: log.time,
+                message: log.failure ?? backups.logNeeds ?? gap
+            )
+        }
+        status.recoverable = backups.recoverable
+        if let log = status.log, backups.log?.incarnation == backups.last?.incarnation {
+            status.recoverable?.extend(with: log)
+        }
+        status.drill = drillStatus
+        return status
+    }
+
+    /// Whether there is a backup that is young enough, and if not, why.
+    func backupHealth(
+        _ backups: BackupObservation
+    ) -> ConditionValue {
+        var trouble = backups.failure.map { ": \($0)" } ?? ""
+        if let failure = backups.failure, backups.last != nil {
+            let when = backups.tried.map { " at \(Timestamp(seconds: $0.seconds))" } ?? ""
+            trouble = "; the last attempt\(when) failed: \(failure)"
+        }
+        if let problem = backups.problems.first { return (.false, .backupDamaged, problem) }
+        if let refusal { return (.false, .backupFailing, refusal) }
+        guard let last = backups.last else {
+            if backups.failure == nil {
+                return (.unknown, .noBackup, "the cluster has no backup yet")
+            }
+            return (.false, .backupFailing, "the cluster has no backup\(trouble)")
+        }
+        let objectives = spec.backup.objectives
+        // What was saved since counts as well.
+        let log = spec.backup.continuous.isEnabled ? backups.log : nil
+        if let log, isOld(log), log.failure != nil || hasHadTime(for: log) {
+            let since = log.time.map { " since \($0)" } ?? ""
+            let failure = log.failure ?? "the delta log writer is not making progress"
+            return (.false, .logFailing, "changes\(since) are not backed up: \(failure)")
+        }
+        if spec.backup.continuous.isEnabled, backups.failures > 0, let need = backups.logNeeds {
+            // What is saved meanwhile leads nowhere without it.
+            return (
+                .false, .logFailing, "the delta log needs a new full backup: \(need)\(trouble)"
+            )
+        }
+        let age = now.wall.since(max(last.time, log?.time ?? last.time))
+        let isOverdue = backups.afterNext.map { $0 <= now.wall } ?? false
+        let isLate = isOverdue || objectives.rpo > .zero && age > objectives.rpo
+        let what = "the latest backup is \(last.name), at revision \(last.revision)"
+        if isLate { return (.false, .backupOverdue, what + trouble) }
+        if objectives.rto > .zero, let (what, took, _) = lastRestore, took > objectives.rto {
+            let what = "\(what) took \(took.approximateText)"
+            return (.false, .restoreSlow, "\(what), which exceeds spec.backup.objectives.rto")
+        }
+        let guarding =
+            backups.isUnguarded
+            ? "; this backup store cannot prevent concurrent writes by a second operator" : ""
+        let zone = backups.zoneProblem.map { "; \($0)" } ?? ""
+        let notes = zone + backups.warnings.map { "; \($0)" }.joined()
+        return (.true, .backupTaken, what + trouble + guarding + notes)
+    }
+
+    /// More than a minute and a few flushes are not in the store.
+    private func isOld(_ log: LogObservation) -> Bool {
+        guard let time = log.time else { return true }
+        return now.wall.since(time) > mostAge
+    }
+
+    private var mostAge: Duration { spec.backup.continuous.flushInterval * 3 + .seconds(60) }
+
+    /// The cluster has served for so long that its log should be younger.
+    private func hasHadTime(for log: LogObservation) -> Bool {
+        guard log.time != nil, let quorumSince, VoterSet(self).hasQuorum,
+            backups?.isFollowed == true || ClusterView(self)?.isDeltaLogDue == true
+        else { return false }
+        return now.monotonic - quorumSince > mostAge
+    }
+
+    /// Also one that was only made to see how it goes.
+    private var lastRestore: (what: String, took: Duration, begun: Timestamp)? {
+        var known: [(what: String, took: Duration, begun: Timestamp)] = []
+        if case .read(let record) = record {
+            let last = record.restores?.last { $0.took != nil }
+            if let last, let took = last.took {
+                known.append(("restore \(last.id)", took, last.begun))
+            }
+        }
+        if let drill = backups?.drill, drill.failure == nil {
+            known.append(("the restore drill of \(drill.source)", drill.took, drill.time))
+        }
+        return known.max { $0.begun < $1.begun }
+    }
+}

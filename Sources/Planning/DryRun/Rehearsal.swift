@@ -1,0 +1,299 @@
+package import ClusterAPI
+
+/// A cluster without processes in which every step succeeds at once: it shows what the rules do
+/// about it, from the first step to the last, without doing it.
+package struct Rehearsal {
+    package var seen: Observation
+    /// What keeps a member from running; nil for one that comes up.
+    package var flaw: (LaunchRecord) -> String? = { _ in nil }
+    /// The most voters that did not serve at once.
+    package private(set) var mostAway = 0
+    /// At some point the healthy voters were not a quorum.
+    package private(set) var losesQuorum = false
+    /// A step that nobody knows how to rehearse; all ends with it.
+    package private(set) var surprise: Step?
+    /// What members run at first.
+    private let program: LaunchRecord
+
+    /// Something that was done.
+    package struct Act: Hashable, Sendable {
+        /// Since the beginning.
+        package let after: Duration
+        package let step: Step
+        package let reason: String
+    }
+
+    package init(_ seen: Observation) {
+        self.seen = seen
+        var members: [ClusterRecord.Member] = []
+        if case .read(let record) = seen.record { members = record.members }
+        program =
+            members.lazy.compactMap { $0.lastGood ?? $0.launch }.first
+            ?? LaunchRecord(program: "old", sha256: "old", arguments: [])
+    }
+
+    /// A cluster that has served, as it is when all of its members do.
+    ///
+    /// - Parameter leader: The name of who leads; nil: the first member.
+    package init(of record: ClusterRecord, ledBy leader: String? = nil, at wall: Timestamp) {
+        // So late that nothing has happened lately.
+        let now = Instant(monotonic: .seconds(1_000_000), wall: wall)
+        let leaderID = (leader.flatMap(record.member) ?? record.members.first)?.id
+        var seen = Observation(name: record.cluster, spec: record.accepted.spec, now: now)
+        seen.generation = record.accepted.metadata.generation
+        seen.record = .read(record)
+        seen.members = record.members.map { member in
+            var observed = MemberObservation(
+                name: member.name,
+                directory: .intact,
+                process: member.adopted == nil ? .running(processID: 1, since: .zero) : .adopted
+            )
+            observed.probe = Rehearsal.answer(of: member, in: record, ledBy: leaderID)
+            let isOnProbation = !member.isVoter || member.lastGood != nil
+            observed.servingSince = isOnProbation ? now.monotonic : .zero
+            return observed
+        }
+        seen.memberList = Rehearsal.list(of: record)
+        self.init(seen)
+    }
+
+    package var record: ClusterRecord {
+        guard case .read(let record) = seen.record else {
+            fatalError("a dry run needs a cluster record")
+        }
+        return record
+    }
+
+    /// What a changed spec makes of it.
+    package mutating func accept(_ spec: ClusterSpec) {
+        seen.spec = spec
+        seen.generation += 1
+        change { record in
+            record.accepted.spec = spec
+            record.accepted.metadata.generation += 1
+        }
+    }
+
+    /// Goes on until there is nothing to do for a minute, and returns what was done.
+    package mutating func run() -> [Act] {
+        let beginning = seen.now.monotonic
+        var done: [Act] = []
+        var idle = Duration.zero
+        while idle < .seconds(60), done.count < 500, surprise == nil {
+            let before = seen.now.monotonic
+            let plan = turn()
+            idle = plan.steps.isEmpty ? idle + (seen.now.monotonic - before) : .zero
+            done += plan.steps.map { step in
+                Act(after: before - beginning, step: step, reason: plan.reason(for: step))
+            }
+        }
+        return done
+    }
+
+    /// One pass, and the time until the next.
+    @discardableResult
+    package mutating func turn() -> Plan {
+        let plan = plan(seen)
+        seen.now.monotonic += max(plan.recheckAfter, .milliseconds(1))
+        for step in plan.steps { carryOut(step) }
+        let voters = seen.memberList?.entries.filter { !$0.isLearner }.map(\.id) ?? []
+        let away = seen.members.count { member in
+            !member.probe.isServing && voters.contains(record.member(member.name)?.id ?? "")
+        }
+        mostAway = max(mostAway, away)
+        if seen.memberList != nil, !VoterSet(seen).hasQuorum { losesQuorum = true }
+        return plan
+    }
+
+    private mutating func change(_ body: (inout ClusterRecord) -> Void) {
+        var changed = record
+        body(&changed)
+        seen.record = .read(changed)
+    }
+
+    private mutating func carryOut(_ step: Step) {
+        switch step {
+        case .beginRollout(let target):
+            let isNew = target.spec.renewsProgram(of: record.applied.spec)
+            let rollout = Rollout(
+                target: target,
+                goal: record.accepted,
+                program: isNew ? "new" : program.program,
+                sha256: isNew ? "new" : program.sha256
+            )
+            change { $0.rollout = rollout }
+        case .relaunch(let name):
+            let next = record.member(name).flatMap(record.wantedLaunch)
+            change { $0.update(name) { $0.next = next } }
+            end(name, .stopped)
+        case .correctLaunch(let name, let keepsEngine):
+            if let member = record.member(name) {
+                change { $0.correctLaunch(of: member, keepsEngine: keepsEngine) }
+            }
+            // What it did with the one before says nothing about this.
+            if let index = seen.members.firstIndex(where: { $0.name == name }) {
+                seen.members[index].exits = ExitHistory()
+            }
+        case .withdrawLaunch(let name): change { $0.update(name) { $0.launched = false } }
+        case .accept(let name): change { $0.update(name) { $0.lastGood = nil } }
+        case .rollBack(let name, let why):
+            if let member = record.member(name) { change { $0.rollBack(member, why: why) } }
+            end(name, .stopped)
+        case .haltRollout(let why): change { $0.rollout?.halted = why }
+        case .finishRollout:
+            change { record in
+                if let target = record.rollout?.target { record.applied = target }
+                record.rollout = nil
+            }
+        case .start(let name, _): start(name)
+        case .moveLeader(let name):
+            let id = record.member(name)?.id
+            for index in seen.members.indices where seen.members[index].probe.isServing {
+                seen.members[index].probe.leaderID = id
+            }
+        case .compareHashes:
+            let answers = seen.serving.filter { !$0.probe.isLearner }.map {
+                ($0.name, HashComparison.Answer(hash: 1, compactRevision: 0))
+            }
+            let comparison = HashComparison(
+                at: seen.now.monotonic,
+                revision: 5,
+                answers: Dictionary(uniqueKeysWithValues: answers)
+            )
+            seen.comparisons = [comparison]
+            seen.comparedAt = seen.now.monotonic
+        default: changeMembers(step)
+        }
+    }
+
+    private mutating func changeMembers(_ step: Step) {
+        switch step {
+        case .enlist:
+            let spec = ClusterView(record, seen).specForNewMembers
+            let slot = freeSlot(in: spec.network)
+            change { $0.enlist(in: slot, on: $0.nextDisk(of: spec)) }
+            if let name = record.members.last?.name {
+                seen.members.append(MemberObservation(name: name, directory: .gone))
+            }
+        case .addLearner(let name):
+            change { $0.update(name) { $0.id = "f\($0.ordinal)" } }
+            guard let member = record.member(name), let id = member.id else { return }
+            let urls = [member.peerURL]
+            seen.memberList?.entries.append(
+                .init(id: id, name: name, isLearner: true, peerURLs: urls)
+            )
+        case .promote(let name):
+            let id = record.member(name)?.id
+            if let index = seen.members.firstIndex(where: { $0.name == name }) {
+                seen.members[index].probe.isLearner = false
+            }
+            if let index = seen.memberList?.entries.firstIndex(where: { $0.id == id }) {
+                seen.memberList?.entries[index].isLearner = false
+            }
+        case .admit(let name): change { $0.update(name) { $0.isVoter = true } }
+        case .retire(let name, let departure):
+            change { $0.update(name) { $0.departure = departure } }
+        case .recall(let name): change { $0.update(name) { $0.departure = nil } }
+        case .remove(let id): seen.memberList?.entries.removeAll { $0.id == id }
+        case .stop(let names): for name in names { end(name, .stopped) }
+        case .trash(let name):
+            change { $0.forget(name) }
+            seen.members.removeAll { $0.name == name }
+        case .markBootstrapped: change { $0.phase = .bootstrapped }
+        case .disarm: seen.alarms = []
+        default: surprise = step
+        }
+    }
+
+    private func freeSlot(in network: ClusterSpec.Network) -> ClusterRecord.Slot {
+        let block = network.basePort == 0 ? record.block : network.basePort
+        let slots = (0..<ClusterRecord.Slot.count).map { number in
+            ClusterRecord.Slot(address: network.address, block: block, number: number)
+        }
+        return record.free(slots).first ?? slots[0]
+    }
+
+    private mutating func start(_ name: String) {
+        let list = seen.memberList
+        let rollout = ClusterView(record, seen).joinsWithRollout ? record.rollout : nil
+        let spec = ClusterView(record, seen).specForNewMembers
+        let program = program
+        change { record in
+            let flags = MemberFlags(record: record, spec: spec)
+            record.update(name) { member in
+                if !member.isVoter, !member.launched || member.launch == nil {
+                    member.launch = LaunchRecord(
+                        program: rollout?.program ?? program.program,
+                        sha256: rollout?.sha256 ?? program.sha256,
+                        arguments: flags.arguments(member, joining: list),
+                        restartedAt: spec.restartedAt
+                    )
+                }
+                member.takeNextLaunch()
+                member.launched = true
+            }
+        }
+        guard let member = record.member(name), let launch = member.launch,
+            let index = seen.members.firstIndex(where: { $0.name == name })
+        else { return }
+        if let words = flaw(launch) {
+            // It did not get as far as to write anything.
+            if seen.members[index].directory == .gone { seen.members[index].directory = .empty }
+            return end(name, .configuration(words))
+        }
+        change { $0.update(name) { $0.hasLog = true } }
+        let now = seen.now.monotonic
+        let leader = seen.leaderID ?? member.id
+        seen.members[index].process = .running(processID: 7, since: now)
+        seen.members[index].directory = .intact
+        seen.members[index].servingSince = now
+        seen.members[index].probe = Rehearsal.answer(of: member, in: record, ledBy: leader)
+        if seen.memberList == nil, VoterSet.isMajority(seen.serving.count, of: record.members.count)
+        {
+            seen.memberList = Rehearsal.list(of: record)
+        }
+    }
+
+    private mutating func end(_ name: String, _ cause: ExitCause) {
+        guard let index = seen.members.firstIndex(where: { $0.name == name }) else { return }
+        let now = seen.now.monotonic
+        seen.members[index].process = .none
+        seen.members[index].probe = Probe(.exited)
+        seen.members[index].servingSince = nil
+        seen.members[index].stoppedAt = cause == .stopped ? now : nil
+        seen.members[index].exits.record(
+            .init(cause: cause, at: now, witnessed: true),
+            served: cause == .stopped,
+            ranFor: cause == .stopped ? .seconds(100) : .zero
+        )
+    }
+
+    private static func answer(
+        of member: ClusterRecord.Member,
+        in record: ClusterRecord,
+        ledBy leaderID: String?
+    ) -> Probe {
+        var probe = Probe(.serving)
+        probe.clusterID = record.clusterID
+        probe.memberID = member.id
+        probe.leaderID = leaderID
+        probe.revision = 5
+        probe.isLearner = !member.isVoter
+        return probe
+    }
+
+    private static func list(of record: ClusterRecord) -> MemberList {
+        MemberList(
+            clusterID: record.clusterID,
+            entries: record.members.compactMap { member in
+                guard let id = member.id, member.departure?.unlistedAt == nil else { return nil }
+                return .init(
+                    id: id,
+                    name: member.name,
+                    isLearner: !member.isVoter,
+                    peerURLs: [member.peerURL]
+                )
+            }
+        )
+    }
+}

@@ -1,0 +1,103 @@
+import ClusterAPI
+
+/// Limits on adding, replacing and removing members.
+extension DisruptionBudget {
+    /// Each failed learner leaves a copy of the data in the trash.
+    private static let maxFailedLearnersPerHour = 3
+
+    var refusalToAddMember: Verdict? {
+        if cluster.needsSurgeMember, let refusal = refusalToRollOut { return refusal }
+        // etcd allows one learner, and no member joins while another leaves.
+        guard !cluster.members.contains(where: \.isJoining), cluster.leaving.isEmpty else {
+            return .refused(nil)
+        }
+        return cluster.spaceShortage().map { shortage in
+            .refused(Note(.degraded, .diskPressure, "cannot add a member: \(shortage)"))
+        }
+    }
+
+    func refusal(toRemove id: EtcdMemberID, because reason: String) -> Verdict? {
+        let member = cluster.members.first { $0.id == id }
+        let subject = "\(member?.name ?? "member \(id)") (\(member?.departure?.why ?? reason))"
+        guard cluster.voters.canRemove(id) else {
+            let message = "cannot remove \(subject): the remaining voters would have no quorum"
+            return .refused(Note(.degraded, .departureHeld, message))
+        }
+        guard let member else { return nil }
+        if member.health == .healthy || member.mayServe, isVoterReturning(besides: member) {
+            let message = "removal of \(subject) is waiting for another voter to become healthy"
+            return .refused(Note(.underway, .departureHeld, message))
+        }
+        return require(member.isLeaving)
+    }
+
+    /// Marking stops nothing by itself, but it commits the operator to the removal.
+    func refusal(toMark member: MemberView, _ departure: Departure) -> Verdict? {
+        let blocker: (reason: Reason, text: String)?
+        switch departure.cause {
+        // It is already off the list, and would count as a voter until this is recorded.
+        case .removed: return nil
+        case .scaledDown:
+            if cluster.voters.canRemove(member.id) { return nil }
+            let message =
+                "cannot scale down: \(cluster.voters.summary), and the remaining voters would have "
+                + "no quorum"
+            return .refused(Note(.degraded, .scaleHeld, message))
+        case .fellBehind: blocker = learnerLimit
+        case .dataLost, .dataDamaged, .dataDiffers, .unhealthy:
+            if let why = findings.undecided { return hold(member, .replacementHeld, why) }
+            blocker = replacementBlocker(member, departure.cause)
+        }
+        return blocker.map { hold(member, $0.reason, "\(departure.why); \($0.text)") }
+    }
+
+    private var learnerLimit: (reason: Reason, text: String)? {
+        let count = cluster.record.givenUpLately(at: cluster.seen.now.wall).count { !$0.wasVoter }
+        guard count >= Self.maxFailedLearnersPerHour else { return nil }
+        return held("not replacing it yet: \(count) learners were already removed in the last hour")
+    }
+
+    private func replacementBlocker(
+        _ member: MemberView,
+        _ cause: Departure.Cause
+    ) -> (reason: Reason, text: String)? {
+        let voters = cluster.voters
+        if let unknown = cluster.memberWithUnknownData {
+            return held("not replacing it while the state of \(unknown.name)'s data is unknown")
+        }
+        // One removal at a time, unless the earlier one cannot finish until this member is gone.
+        let isDown = member.id != nil && !voters.isHealthy(member.id)
+        let earlier = cluster.leaving.first { other in
+            !isDown || other.departure?.isFinal != true || voters.canRemove(other.id)
+        }
+        if let earlier { return held("\(earlier.name) must be removed first") }
+        guard voters.contains(member.id) else { return learnerLimit }
+        guard voters.canRemove(member.id) else {
+            return held("removing it would lose quorum: \(voters.summary)")
+        }
+        // With only unmanaged voters left, no managed member could join again.
+        guard cluster.members.contains(where: { $0.lifecycle == .voter && $0.name != member.name })
+        else { return held("not replacing it: it is the only voter that this operator manages") }
+        // A member without data serves no client, so its removal disrupts nothing.
+        if cause == .unhealthy, isVoterReturning(besides: member) {
+            return held("waiting for another voter to become healthy before replacing it")
+        }
+        if let shortage = cluster.spaceShortage(replacing: member.name) {
+            return (.diskPressure, "not replacing it: \(shortage)")
+        }
+        let fleet = cluster.seen.fleet
+        if cause == .unhealthy, let suspicion = fleet.suspicion {
+            return (.observerSuspect, "not replacing it: \(suspicion)")
+        }
+        if let last = cluster.record.replacedLately(at: cluster.seen.now.wall) {
+            return held(
+                "not replacing it yet: \(last.member) was replaced at \(last.at), and the limit is "
+                    + "one replacement per cluster per hour"
+            )
+        }
+        guard fleet.replacing >= FleetObservation.mostReplacing else { return nil }
+        return held("not replacing it yet: \(fleet.replacing) other clusters are replacing members")
+    }
+
+    private func held(_ text: String) -> (reason: Reason, text: String) { (.replacementHeld, text) }
+}

@@ -1,0 +1,109 @@
+package import ClusterAPI
+
+/// What is left of a file system that the cluster needs.
+package struct DiskSpace: Hashable, Sendable {
+    /// Bytes.
+    package var free: Int64
+    /// The one of `spec.storage.paths` that it holds; nil: the state directory.
+    package var folder: String?
+    /// Who stores in that folder; nobody may, yet.
+    package var members: [String] = []
+    /// Looked at only while space is short; oldest first.
+    package var trash: [Trash] = []
+
+    /// What a member had stored that is no more.
+    package struct Trash: Hashable, Sendable {
+        /// Its data directory.
+        package var path: String
+        package var bytes: Int64
+        package var member: String
+        /// When it was taken out of use.
+        package var at: Timestamp
+
+        package init(path: String, bytes: Int64, member: String, at: Timestamp) {
+            self.path = path
+            self.bytes = bytes
+            self.member = member
+            self.at = at
+        }
+    }
+
+    package init(free: Int64, folder: String? = nil, members: [String] = []) {
+        self.free = free
+        self.folder = folder
+        self.members = members
+    }
+
+    /// What members need to go on for a while: each takes its log in pieces of 64 MiB.
+    package static let reserve = Quantity(bytes: 256 << 20)
+
+    package var isShort: Bool { free < DiskSpace.reserve.bytes }
+
+    /// More than the operator's ballast, so that what it gives back is not taken by members.
+    private static let least = Quantity(bytes: 32 << 20)
+
+    /// There is nothing left for members.
+    var isFull: Bool { free < DiskSpace.least.bytes }
+
+    static var remedy: String { "it will be restarted when \(least) of disk space is free" }
+
+    /// There is room for so much more, and the reserve stays.
+    fileprivate func hasRoom(for bytes: Int64) -> Bool {
+        free - DiskSpace.reserve.bytes >= bytes
+    }
+
+    fileprivate var shortage: String {
+        "not enough free space " + (folder.map { "in \($0)" } ?? "on the state directory's volume")
+    }
+
+    var summary: String {
+        let place =
+            folder.map { "in \($0) (used by \(members.joined(separator: ", ")))" }
+            ?? "on the state directory's volume"
+        return "less than \(DiskSpace.reserve) is free \(place)"
+    }
+}
+
+extension Observation {
+    /// The disk that holds a member's data; nil if it is unknown.
+    func space(of member: String) -> DiskSpace? {
+        disks.first { $0.members.contains(member) } ?? space
+    }
+
+    /// The disks in use that are nearly full.
+    var shortDisks: [DiskSpace] {
+        ((space.map { [$0] } ?? []) + disks.filter { !$0.members.isEmpty }).filter(\.isShort)
+    }
+}
+
+extension ClusterView {
+    /// Defragmenting writes a second copy of the used data. `shortage` describes the first member
+    /// that has no space for it.
+    func membersWithSpaceToDefragment(
+        _ members: [MemberView]
+    ) -> (able: [MemberView], shortage: String?) {
+        var able: [MemberView] = []
+        var shortage: String?
+        for member in members {
+            let size = member.probe.dbSizeInUse ?? member.probe.dbSize ?? 0
+            if let disk = seen.space(of: member.name), !disk.hasRoom(for: size) {
+                shortage = shortage ?? "\(disk.shortage) to defragment \(member.name)"
+            } else {
+                able.append(member)
+            }
+        }
+        return (able, shortage)
+    }
+
+    /// Why a new member would have no space for its data; nil if it would, or that is unknown.
+    func spaceShortage(replacing member: String? = nil) -> String? {
+        var rest = record
+        rest.members.removeAll { $0.name == member }
+        let folder = rest.nextDisk(of: specForNewMembers)
+        // A path on the state directory's volume is not among `disks`.
+        guard let disk = seen.disks.first(where: { $0.folder == folder }) ?? seen.space,
+            !disk.hasRoom(for: seen.serving.compactMap(\.probe.dbSize).max() ?? 0)
+        else { return nil }
+        return "\(disk.shortage) for another copy of the data"
+    }
+}

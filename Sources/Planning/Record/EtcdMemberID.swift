@@ -1,0 +1,1 @@
+package typealias EtcdMemberID = String

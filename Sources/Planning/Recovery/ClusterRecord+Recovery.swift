@@ -1,0 +1,161 @@
+package import ClusterAPI
+
+/// How the steps of a recovery change the record.
+extension ClusterRecord {
+    /// - Parameter voters: The presumed voters. Stopped members cannot reveal them any more.
+    package mutating func beginRecovery(_ recovery: Recovery, voters: [String]) {
+        self.recovery = recovery
+        keepVotes(of: voters)
+    }
+
+    /// A cancelled restore has changed nothing, so it may be requested again.
+    package mutating func cancelRecovery() {
+        dropRestore()
+        recovery = nil
+    }
+
+    /// - Parameter nonce: Makes the new cluster's token unique.
+    package mutating func chooseSurvivor(_ member: String, walEnd: WALEnd, nonce: String) {
+        let source = Recovery.Source(
+            survivor: member,
+            lastTerm: walEnd.term,
+            lastIndex: walEnd.index,
+            undecided: walEnd.undecided,
+            token: "\(name)-\(uid)-\(incarnation + 1)-\(nonce)"
+        )
+        recovery?.source = source
+        recovery?.phase = .salvaging
+    }
+
+    /// For a restore when no member has data. The seed takes the first member's address.
+    package mutating func buildWithoutSurvivor(nonce: String) {
+        let first = members[0].name
+        chooseSurvivor(first, walEnd: WALEnd(term: 0, index: 0, commit: 0), nonce: nonce)
+        skipSalvage()
+    }
+
+    package mutating func countFailedSalvage(_ failure: Recovery.Failure) {
+        let count = (recovery?.failedSalvages ?? 0) + 1
+        recovery?.failedSalvages = count
+        recovery?.lastFailure = failure
+    }
+
+    package mutating func abandonSurvivor() {
+        recovery?.phase = .stopping
+        recovery?.source = nil
+        recovery?.failedSalvages = nil
+        recovery?.lastFailure = nil
+    }
+
+    package mutating func skipSalvage() {
+        recovery?.phase = .building
+        recovery?.lastFailure = nil
+    }
+
+    /// - Parameter reportedRevision: The highest revision that a member has reported.
+    package mutating func finishSalvage(
+        _ snapshot: Recovery.Salvaged,
+        reportedRevision: Int64,
+        at now: Timestamp
+    ) {
+        var salvaged = snapshot
+        salvaged.bump = Recovery.bump(of: snapshot.revision, beyond: reportedRevision)
+        salvaged.at = now
+        recovery?.salvaged = salvaged
+        recovery?.phase = .building
+        recovery?.lastFailure = nil
+        // An automatic restore was to replace lost data, but newer data has reappeared. Only now
+        // can it be told from a restore that is begun later because the survivor lacks writes.
+        guard let restore = recovery?.restore, RestoreOrigin(id: restore.id) == .dataLoss,
+            salvaged.revision > restore.revision,
+            let survivor = recovery?.source?.survivor, member(survivor)?.departure == nil,
+            accepted.spec.healing.quorumLoss.policy == .automatic
+        else { return }
+        dropRestore()
+    }
+
+    package mutating func countFailedBuild(_ failure: Recovery.Failure) {
+        let count = (recovery?.failedBuilds ?? 0) + 1
+        recovery?.failedBuilds = count
+        recovery?.lastFailure = failure
+    }
+
+    /// Continues with the survivor's snapshot. `failedBuilds` stays, and keeps the same restore
+    /// from being planned again.
+    package mutating func dropRestore() {
+        guard let id = recovery?.restore?.id else { return }
+        restores?.removeAll { $0.id == id }
+        recovery?.restore = nil
+        recovery?.lastFailure = nil
+    }
+
+    /// The record of the new cluster, whose only member is the seed. Nil if the survivor or its
+    /// configuration is unknown.
+    package func successor(from source: Recovery.Source) -> ClusterRecord? {
+        guard let (first, newID) = seed(of: source), let survivor = member(source.survivor),
+            // Prefer the configuration that is known to start.
+            let launch = survivor.lastGood ?? survivor.launch
+        else { return nil }
+        var next = self
+        next.succeed(with: first, clusterID: newID, token: source.token)
+        let flags = MemberFlags(record: next, spec: next.applied.spec)
+        next.members[0].launch = LaunchRecord(
+            program: launch.program,
+            sha256: launch.sha256,
+            arguments: flags.arguments(first, like: launch),
+            restartedAt: launch.restartedAt
+        )
+        return next
+    }
+
+    package mutating func finishRecovery() {
+        recovery = nil
+        guard let last = restores?.indices.last else { return }
+        restores?[last].isDone = true
+    }
+}
+
+extension Recovery {
+    /// The restore is automatic, and the survivor's snapshot can replace it. Only a user can
+    /// withdraw a requested restore.
+    package var canFallBackToSurvivor: Bool {
+        guard let restore, salvaged != nil else { return false }
+        return RestoreOrigin(id: restore.id) == .dataLoss
+    }
+
+    /// The new cluster's initial data: the restore's snapshot, or else the survivor's.
+    ///
+    /// - Parameter reportedRevision: The highest revision that a member has reported.
+    package func seedSnapshot(reportedRevision: Int64) -> Salvaged? {
+        guard let restore else { return salvaged }
+        let known = max(restore.past?.revision ?? 0, salvaged?.revision ?? 0, reportedRevision)
+        return Salvaged(
+            snapshot: restore.snapshot,
+            hasHash: restore.hasHash,
+            revision: restore.revision,
+            bump: Recovery.bump(of: restore.revision, beyond: known)
+        )
+    }
+
+    /// What to add to a snapshot's revision, so that no revision that a client may have read is
+    /// reused (safety rule 28).
+    fileprivate static func bump(of revision: Int64, beyond known: Int64) -> Int64 {
+        let last = max(revision, known)
+        return last - revision + leap(from: last)
+    }
+}
+
+extension RestoreRecord {
+    package init(_ prepared: PreparedRestore, begun: Timestamp) {
+        self.init(
+            id: prepared.id,
+            begun: begun,
+            source: prepared.source,
+            revision: prepared.revision
+        )
+        asked = prepared.tried
+        request = prepared.request
+        asOf = prepared.asOf
+        backup = prepared.backup
+    }
+}

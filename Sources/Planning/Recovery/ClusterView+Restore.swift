@@ -1,0 +1,123 @@
+package import ClusterAPI
+
+/// The restore whose snapshot is being fetched, is to be fetched, or is ready.
+package func restoreWithSnapshot(_ seen: Observation) -> ClusterSpec.Restore? {
+    ClusterView(seen)?.restoreWithSnapshot
+}
+
+/// Which restore is due, and which snapshot it needs.
+extension ClusterView {
+    /// The restore that has yet to begin, declared or automatic.
+    var wantedRestore: ClusterSpec.Restore? {
+        guard record.recovery == nil, record.desired != .deleted, !record.isAdopting, !spec.paused
+        else { return nil }
+        let declared = spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
+        if record.phase == .planned { return declared ?? restoreOfEarlierCluster }
+        guard let delay = automaticRestoreDelay, delay <= .zero else { return declared }
+        guard let declared else { return dataLossRestore }
+        guard let prepared = seen.prepared else { return declared }
+        // A declared restore that cannot be fetched must not keep the latest backup from replacing
+        // lost data. If neither can be fetched, they take turns.
+        let prefersLatest = prepared.answers(prepared.failure == nil ? dataLossRestore : declared)
+        return prefersLatest ? dataLossRestore : declared
+    }
+
+    /// How much longer lost data may reappear before the latest backup replaces it; nil unless all
+    /// data is lost and such a restore is allowed.
+    var automaticRestoreDelay: Duration? {
+        guard record.phase == .bootstrapped, record.desired == .up, spec.replicas > 0,
+            mayRestoreAutomatically, memberWithUnknownData == nil, hasLostAllData
+        else { return nil }
+        let delay = spec.healing.dataLoss.after
+        // Never on the first observation of the loss.
+        return seen.quorumLostSince.map { delay - elapsed(since: $0) } ?? max(delay, .seconds(1))
+    }
+
+    /// A backup would take the place of the members' data if all of it were lost.
+    var hasBackupToRestore: Bool {
+        spec.restore.map { !record.hasRestored($0.id) } == true || mayRestoreAutomatically
+    }
+
+    private var mayRestoreAutomatically: Bool {
+        spec.healing.dataLoss.policy == .automatic && seen.backups?.last != nil
+            && !record.hasRestored(dataLossRestore.id)
+    }
+
+    private var dataLossRestore: ClusterSpec.Restore {
+        .latest(id: RestoreOrigin.dataLossID(incarnation: record.incarnation))
+    }
+
+    /// A new cluster may be one that has lost all of its files. Nil once its store is known to hold
+    /// no backups.
+    private var restoreOfEarlierCluster: ClusterSpec.Restore? {
+        guard spec.backup.store.isThere, spec.adopt == nil, spec.healing.dataLoss.policy != .never
+        else { return nil }
+        let restore = ClusterSpec.Restore.latest(id: RestoreOrigin.earlierClusterID)
+        guard let prepared = seen.prepared, prepared.answers(restore), prepared.failure == nil
+        else { return restore }
+        return prepared.snapshot.isEmpty ? nil : restore
+    }
+
+    /// The restore of backed-up changes that a recovery's survivor lacks (safety rule 4). Nil if
+    /// there are none, or they have been out of reach for too long; they stay in the store.
+    var restoreBeyondSurvivor: ClusterSpec.Restore? {
+        guard let recovery = record.recovery, recovery.phase == .building, recovery.restore == nil,
+            recovery.failedBuilds == nil, let salvaged = recovery.salvaged,
+            record.desired != .deleted, !spec.paused,
+            let saved = seen.backups?.logEnd(of: record.incarnation)
+        else { return nil }
+        func isNewer(_ revision: Int64) -> Bool {
+            if revision > salvaged.revision { return true }
+            // A read in a later term saw everything committed before it, so the survivor's entries
+            // beyond that read were never committed.
+            guard let read = seen.backups?.log?.read, let source = recovery.source else {
+                return false
+            }
+            return read.term > source.lastTerm && revision >= read.revision
+        }
+        guard isNewer(saved) else { return nil }
+        if let prepared = seen.fetched(for: dataLossRestore) {
+            if prepared.failure == nil { return isNewer(prepared.revision) ? dataLossRestore : nil }
+            if prepared.failures >= 5 { return nil }
+        }
+        let waited = recovery.timeSinceSalvage(at: seen.now.wall)
+        return waited >= .zero && waited < Recovery.backupWait ? dataLossRestore : nil
+    }
+
+    var restoreWithSnapshot: ClusterSpec.Restore? { wantedRestore ?? restoreBeyondSurvivor }
+
+    /// The restore whose snapshot is to be fetched now.
+    package var restoreToFetch: ClusterSpec.Restore? {
+        // A fetch that an earlier operator started may still be running.
+        guard let wanted = restoreWithSnapshot, seen.fetching == nil else { return nil }
+        let age = seen.prepared.map { seen.now.wall.since($0.tried) } ?? .zero
+        guard let prepared = seen.fetched(for: wanted) else {
+            // An edit takes effect at once, but restores that take turns pause in between.
+            let isTurn = seen.prepared?.failure != nil && RestoreOrigin(id: wanted.id) == .dataLoss
+            return isTurn && age >= .zero && age < .seconds(10) ? nil : wanted
+        }
+        guard prepared.failure != nil else { return nil }
+        // The edit may have corrected the cause, such as the store's location.
+        let isEdited = prepared.generation.map { $0 != seen.generation } ?? false
+        if isEdited, age >= .seconds(1) { return wanted }
+        let backoff = Duration.seconds(min(300, 10 << min(prepared.failures - 1, 5)))
+        return age < .zero || age >= backoff ? wanted : nil
+    }
+
+    /// A fetched snapshot that no restore needs. It is kept during a quorum loss, because a new
+    /// operator waits again before it treats the data as lost.
+    var hasUnusedSnapshot: Bool {
+        seen.prepared?.snapshot.isEmpty == false && record.phase == .bootstrapped
+            && record.recovery == nil && !spec.paused && seen.quorumLostSince == nil
+            && wantedRestore == nil
+    }
+}
+
+extension ClusterSpec.Restore {
+    fileprivate static func latest(id: String) -> Self {
+        var restore = Self()
+        restore.id = id
+        restore.backup = "latest"
+        return restore
+    }
+}

@@ -1,0 +1,61 @@
+package import ClusterAPI
+
+extension ClusterRecord {
+    /// What is lost if the recovery in progress completes. Nil for a restore that a user chose over
+    /// data that still exists, or as the initial data of a new cluster.
+    ///
+    /// - Parameter status: The last status before the old members were replaced.
+    package func lossOfRecovery(
+        status: ClusterStatus?,
+        backups: BackupObservation?,
+        at now: Timestamp
+    ) -> DataLossStatus? {
+        guard let recovery else { return nil }
+        let observed = status?.incarnation == incarnation ? status?.members ?? [] : []
+        let log = backups?.log.flatMap { $0.incarnation == incarnation ? $0 : nil }
+        let source: String
+        let recovered: (revision: Int64, time: Timestamp?)
+        if let restore = recovery.restore {
+            let hasNoData = recovery.salvaged == nil && recovery.failedSalvages == nil
+            let isTotalLoss = phase == .bootstrapped && hasNoData
+            guard RestoreOrigin(id: restore.id) != .requested || isTotalLoss else { return nil }
+            source = restore.source
+            var time = restore.asOf
+            if let log, restore.backup != nil, log.revision == restore.revision {
+                time = log.time ?? time
+            }
+            recovered = (restore.revision, time)
+        } else if let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor {
+            source = "member \(survivor)"
+            recovered = (salvaged.revision, observed.first { $0.name == survivor }?.revisionTime)
+        } else {
+            return nil
+        }
+        var highest: (revision: Int64, time: Timestamp?) = (recovery.salvaged?.revision ?? 0, nil)
+        func consider(_ revision: Int64?, _ time: Timestamp?) {
+            guard let revision, revision >= highest.revision else { return }
+            if revision > highest.revision || highest.time == nil { highest = (revision, time) }
+        }
+        for member in observed { consider(member.revision, member.revisionTime) }
+        if let log, log.isAstray != true {
+            consider(log.revision, log.time)
+            consider(log.saved, nil)
+        }
+        return DataLossStatus(
+            incarnation: incarnation + 1,
+            time: now,
+            source: source,
+            highest: highest,
+            recovered: recovered
+        )
+    }
+}
+
+extension MemberObservation {
+    /// When the member was last found healthy at a new revision. A member without a leader may be
+    /// far behind, so its revision says nothing about the present time.
+    func revisionTime(after old: MemberStatus?, at now: Timestamp) -> Timestamp? {
+        guard probe.isServing, !probe.isLearner else { return old?.revisionTime }
+        return probe.revision == old?.revision ? old?.revisionTime ?? now : now
+    }
+}

@@ -1,0 +1,30 @@
+/// Why a restore runs. The ID of an automatic restore encodes it.
+package enum RestoreOrigin: Hashable, Sendable {
+    /// `spec.restore` names it.
+    case requested
+    /// It replaces data that the members have lost.
+    case dataLoss
+    /// A new cluster continues from the backups of an earlier one with its name.
+    case earlierCluster
+
+    package static let earlierClusterID = "former-life"
+    private static let dataLossPrefix = "data-loss-"
+
+    package init(id: String) {
+        if id == Self.earlierClusterID {
+            self = .earlierCluster
+        } else {
+            self = id.hasPrefix(Self.dataLossPrefix) ? .dataLoss : .requested
+        }
+    }
+
+    /// Each incarnation of a cluster has its own.
+    package static func dataLossID(incarnation: Int) -> String { "\(dataLossPrefix)\(incarnation)" }
+
+    /// What happens before the restore begins.
+    var preparation: String {
+        self == .earlierCluster
+            ? "checking the backup store for backups of an earlier cluster with this name"
+            : "fetching the backup"
+    }
+}

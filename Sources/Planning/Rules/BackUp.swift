@@ -1,0 +1,118 @@
+import ClusterAPI
+
+/// Which backup jobs are due. They run beside the plan's steps.
+extension ClusterView {
+    func backupJobs(beside steps: [Step]) -> [BackupErrand] {
+        let endsService = steps.contains { step in
+            switch step {
+            case .beginRestore, .beginRecovery, .latch, .discard: true
+            default: false
+            }
+        }
+        if endsService { return [] }
+        return [
+            dueBackup.map(BackupErrand.take) ?? (isStoreCheckDue ? .look : nil),
+            isDeltaLogDue ? .follow : nil,
+            restoreToFetch.map(BackupErrand.fetch),
+            isDrillDue ? .drill : nil,
+        ].compactMap(\.self)
+    }
+
+    private var isActive: Bool {
+        record.phase == .bootstrapped && record.desired == .up && record.recovery == nil
+            && !spec.paused
+    }
+
+    package var dueBackup: BackupOrder? {
+        guard let backups = seen.backups, backups.underWay == nil, isActive, voters.hasQuorum else {
+            return nil
+        }
+        let now = seen.now.wall
+        let sinceAttempt = backups.tried.flatMap { $0 <= now ? now.since($0) : nil }
+        if backups.failures > 0, let sinceAttempt,
+            sinceAttempt < .seconds(min(1800, 60 << min(backups.failures - 1, 5)))
+        {
+            return nil
+        }
+        if let request = seen.backupRequests.first(where: { backups.requested[$0] == nil }) {
+            return BackupOrder("requested by \(EtcdBackup.kind) \(request)", for: request)
+        }
+        if let edit = editAwaitingBackup {
+            return BackupOrder("\(edit) changed, which requires a backup before the rollout")
+        }
+        let isContinuous = spec.backup.continuous.isEnabled
+        guard let last = backups.last, last.incarnation == record.incarnation else {
+            // After a recovery or restore, earlier backups no longer describe the cluster.
+            let isRebuilt = backups.last.map { $0.incarnation < record.incarnation } ?? false
+            return isRebuilt || takesBackups(backups)
+                ? BackupOrder("the cluster has no backup yet") : nil
+        }
+        guard takesBackups(backups) else { return nil }
+        if let drill = backups.drill, drill.hasFoundDamage, last.time < drill.time {
+            return BackupOrder("the restore drill found a damaged backup")
+        }
+        if isContinuous, let need = backups.logNeeds {
+            return BackupOrder("the delta log needs a new full backup: \(need)")
+        }
+        // Without a schedule, the delta log and the time to restore it would grow forever.
+        if spec.backup.schedule == nil, isContinuous, now.since(last.time) >= .seconds(86_400) {
+            return BackupOrder("the delta log spans 24 hours since the last full backup")
+        }
+        // A clock that once ran far ahead must not silence the schedule until that date.
+        if last.time.since(now) > .seconds(300) {
+            if let sinceAttempt, sinceAttempt < .seconds(3600) { return nil }
+            return BackupOrder("the latest backup is dated in the future")
+        }
+        guard let next = backups.next, next <= now else { return nil }
+        var order = BackupOrder("scheduled for \(next)")
+        order.isScheduled = true
+        return order
+    }
+
+    private func takesBackups(_ backups: BackupObservation) -> Bool {
+        spec.backup.schedule != nil || spec.backup.continuous.isEnabled || backups.hasUnsaved
+    }
+
+    /// The delta log has no writer, and has a full backup to start from.
+    package var isDeltaLogDue: Bool {
+        guard let backups = seen.backups, spec.backup.continuous.isEnabled, !backups.isFollowed,
+            isActive, backups.last?.incarnation == record.incarnation
+        else { return false }
+        // Once a diverged cluster reached the log's revision, two histories would look like one.
+        if let log = backups.log, log.incarnation == record.incarnation, log.isAstray == true {
+            return false
+        }
+        return backups.logNeeds == nil && voters.hasQuorum
+    }
+
+    /// A loss in the store must be known before a restore needs what is lost.
+    package var isStoreCheckDue: Bool {
+        guard let backups = seen.backups, backups.underWay == nil, !spec.paused,
+            record.phase == .bootstrapped, record.desired != .deleted
+        else { return false }
+        guard let last = [backups.looked, backups.tried].compactMap(\.self).max() else {
+            return true
+        }
+        let age = seen.now.wall.since(last)
+        // One lost segment makes all later ones useless until the next full backup.
+        if spec.backup.continuous.isEnabled, record.desired == .up { return age >= .seconds(900) }
+        return age >= .seconds(backups.failure == nil ? 86_400 : 3600)
+    }
+
+    package var isDrillDue: Bool {
+        guard let backups = seen.backups, spec.backup.drillSchedule != nil, backups.drilling == nil,
+            let last = backups.last, isActive
+        else { return false }
+        let now = seen.now.wall
+        // A drill dated in the future means that the clock was set back.
+        guard let drill = backups.drill, drill.time <= now else { return true }
+        if drill.failure != nil {
+            // A newer backup may pass, so it resets the backoff.
+            let backoff = min(86_400, 600 << min(drill.failures - 1, 8))
+            if now.since(drill.time) >= .seconds(last.time > drill.time ? 600 : backoff) {
+                return true
+            }
+        }
+        return backups.nextDrill.map { $0 <= now } ?? false
+    }
+}

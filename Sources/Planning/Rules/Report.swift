@@ -1,0 +1,78 @@
+import ClusterAPI
+
+extension ClusterView {
+    /// Notes what the user should know whichever plan is chosen. It proposes nothing.
+    func report(_ findings: inout Findings) -> [Proposal] {
+        for member in members where member.runsOnDeletedFiles {
+            let what =
+                member.directory == .intact
+                ? "its database file was deleted: stop whatever is deleting files; its WAL may not "
+                    + "be enough to restart it"
+                : "its data files were deleted: stop whatever is deleting them; it cannot be "
+                    + "restarted without them"
+            let message = "\(member.name) is running, but \(what)"
+            findings.note(.degraded, .dataVanished, message, member: member.name)
+        }
+        if let stray = seen.strays.first {
+            let message =
+                "a data directory that belongs to no current member is in use: \(stray); stop that "
+                + "process, or run it on a copy elsewhere"
+            findings.note(.degraded, .foreignProcess, message)
+        }
+        if record.phase == .planned { return [] }
+        if let restore = spec.restore, record.ignores(restore) {
+            let message =
+                "spec.restore has changed, but restore \(restore.id) has already run: set a new "
+                + "spec.restore.id to restore again"
+            findings.note(.unmet, .restoreIgnored, message)
+        }
+        noteLeadership(&findings)
+        noteDiskPressure(&findings)
+        noteScaling(&findings)
+        noteRollout(&findings)
+        return []
+    }
+
+    private func noteScaling(_ findings: inout Findings) {
+        let count = members.count { $0.lifecycle == .voter }
+        // A surge is reported as a rollout.
+        guard record.phase == .bootstrapped, spec.replicas > 0,
+            count != spec.replicas || count != members.count, !isSurging
+        else { return }
+        let leaving = members.first(where: \.isLeaving)
+        let joining = members.first(where: \.isJoining)
+        if let leaving, leaving.departure?.isFinal == true {
+            let message = "removing \(leaving.name); a new member will replace it"
+            return findings.note(.underway, .replacing, message)
+        }
+        if record.isSuccessor(joining?.record.ordinal ?? record.nextOrdinal), count < spec.replicas
+        {
+            let message = "\(joining?.name ?? "a new member") is replacing a removed member"
+            return findings.note(.underway, .replacing, message)
+        }
+        let state =
+            leaving.map { "\($0.name) is being removed" } ?? joining.map { "\($0.name) is joining" }
+            ?? "the cluster has \(counted(count, "voter"))"
+        findings.note(.underway, .scaling, "spec.replicas is \(spec.replicas), and \(state)")
+    }
+
+    private func noteRollout(_ findings: inout Findings) {
+        let rollout = "the rollout of generation \(record.accepted.metadata.generation)"
+        if let why = rolloutHalt {
+            let message = "rollout halted (\(rolloutProgress)): \(why); change the spec to resume"
+            findings.note(.unmet, .rolloutHalted, message)
+        } else if record.isAdopting {
+            findings.note(.underway, .adopting, rolloutProgress)
+        } else if let edit = editAwaitingBackup {
+            let failure = seen.backups?.failure.map { ": \($0)" }
+            let message =
+                "\(rollout) is waiting for a backup because \(edit) changed\(failure ?? "") (to "
+                + "skip the backup, set spec.upgrade.backupFirst: Never)"
+            findings.note(failure == nil ? .underway : .unmet, .rolloutHeld, message)
+        } else if record.rollout != nil || isSurging {
+            findings.note(.underway, .rollingOut, rolloutProgress)
+        } else if !SpecDifference.all(of: record, to: spec).isEmpty {
+            findings.note(.underway, .rollingOut, "\(rollout) is pending")
+        }
+    }
+}

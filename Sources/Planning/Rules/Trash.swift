@@ -1,0 +1,81 @@
+import ClusterAPI
+
+extension ClusterView {
+    /// Under disk pressure, deletes removed members' data, oldest first, if every member and a
+    /// newer backup hold all of it (safety rule 9, space before copying).
+    func purgeTrash() -> [Proposal] {
+        guard let backup = soundBackup else { return [] }
+        return seen.shortDisks.compactMap { disk in
+            guard let trash = redundantTrash(on: disk).first(where: { $0.at < backup.time }) else {
+                return nil
+            }
+            let why =
+                "\(disk.summary), and the data of removed member \(trash.member) is on every "
+                + "member and in backup \(backup.name)"
+            return .act(.purge(data: trash.path), because: why)
+        }
+    }
+
+    /// Without a backup, deleting is left to the user: the trash may hold the only copy of a write.
+    func noteDiskPressure(_ findings: inout Findings) {
+        for disk in seen.shortDisks {
+            let message = "\(disk.summary); members exit when the disk is full. \(advice(disk))"
+            findings.note(.degraded, .diskPressure, message, member: disk.members.first ?? "")
+        }
+    }
+
+    private func advice(_ disk: DiskSpace) -> String {
+        func size(_ trash: [DiskSpace.Trash]) -> Quantity {
+            Quantity(bytes: trash.reduce(0) { $0 + $1.bytes })
+        }
+        if disk.trash.isEmpty { return "Free up space; the cluster's trash has nothing to delete" }
+        let redundant = redundantTrash(on: disk)
+        if redundant.isEmpty {
+            return "The cluster's trash holds \(size(disk.trash)); keep it until all members are "
+                + "healthy, their data hashes match, and you have a backup"
+        }
+        let paths = redundant.map { shellQuoted($0.path) }.joined(separator: " ")
+        return "All members are healthy and their data hashes match, so the data of removed "
+            + "members is not needed: `rm -r \(paths)` frees \(size(redundant))"
+    }
+
+    /// After a recovery, any earlier member may hold the last copy of an acknowledged write. So may
+    /// one that a user removed, as `--force-new-cluster` does, or whose data was found wrong.
+    private func redundantTrash(on disk: DiskSpace) -> [DiskSpace.Trash] {
+        guard record.incarnation == 1, isHealthyAndConsistent else { return [] }
+        let harmless: [Departure.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
+        return disk.trash.filter { trash in
+            record.departed.contains { $0.member == trash.member && harmless.contains($0.cause) }
+        }
+    }
+
+    /// The newest backup, if the store responded last time, shows no damage, and no restore is
+    /// pending. A backup that failed since may have failed for lack of this very space.
+    private var soundBackup: BackupObservation.Summary? {
+        guard let backups = seen.backups, backups.problems.isEmpty,
+            backups.drill?.hasFoundDamage != true,
+            let checked = backups.looked, checked >= backups.tried ?? checked,
+            let last = backups.last, last.incarnation == record.incarnation,
+            spec.restore.map({ record.hasRestored($0.id) }) ?? true
+        else { return nil }
+        return last
+    }
+
+    private var isHealthyAndConsistent: Bool {
+        guard voters.isFullyHealthy, voters.count == members.count, seen.alarms.isEmpty,
+            members.allSatisfy({ $0.lifecycle == .voter }), let last = seen.comparisons.last
+        else { return false }
+        return last.verdict(voters: members.map(\.name)) == .agreed
+            && elapsed(since: last.at) < max(spec.maintenance.hashCheck * 2, .seconds(600))
+    }
+}
+
+private func shellQuoted(_ path: String) -> String {
+    let isPlain = path.allSatisfy { character in
+        character.isASCII
+            && (character.isLetter || character.isNumber || "/-_.+:".contains(character))
+    }
+    if isPlain { return path }
+    let parts = path.split(separator: "'", omittingEmptySubsequences: false)
+    return "'" + parts.joined(separator: "'\\''") + "'"
+}

@@ -1,0 +1,158 @@
+import ClusterAPI
+
+/// The status, reason and message of a condition.
+typealias ConditionValue = (status: Condition.Status, reason: Reason, message: String)
+
+extension ClusterStatus {
+    /// Nil removes the condition.
+    mutating func set(_ type: Condition.Kind, _ value: ConditionValue?, at now: Timestamp) {
+        guard let value else { return conditions.removeAll { $0.type == type } }
+        set(type, value.status, reason: value.reason, message: value.message, at: now)
+    }
+
+    /// Sets the conditions that every cluster has. The members and endpoints must be set already.
+    mutating func setConditions(_ seen: Observation, _ plan: Plan, _ failure: String?) {
+        let now = seen.now.wall
+        let voters = seen.memberList?.voters ?? seen.recordedVoters
+        let managed = members.count { $0.health == .healthy && $0.role != .learner }
+        let healthy = managed + seen.servingStrangers.count
+        let hasQuorum = voters > 0 && VoterSet.isMajority(healthy, of: voters)
+        // A member that rejects the operator's credentials may be serving clients.
+        let denied = seen.members.count { $0.isRunning && $0.probe.verdict == .refusedMe }
+        let mayServe = !hasQuorum && denied > 0 && VoterSet.isMajority(healthy + denied, of: voters)
+        var health = "\(healthy) of \(voters) members are healthy"
+        if mayServe {
+            health += "; the operator only restarts exited members, because \(seen.refusal ?? "")"
+        }
+        let isStopped = [.stopped, .hibernated, .deleting].contains(plan.phase)
+        let phase = plan.phase.rawValue
+        let unserved: Condition.Status = mayServe ? .unknown : .false
+
+        let lack: Reason = mayServe ? .refused : .noQuorum
+        set(
+            .quorumHealthy,
+            hasQuorum ? (.true, .quorum, health) : (unserved, lack, health),
+            at: now
+        )
+
+        let isAvailable = hasQuorum && managed > 0 && !endpoints.isEmpty
+        if isAvailable {
+            let full: ConditionValue? = seen.quotaAlarm.map { (.false, $0.reason, $0.message) }
+            set(.available, full ?? (.true, .serving, health), at: now)
+        } else if isStopped {
+            set(.available, unserved, reason: phase, message: health, at: now)
+        } else {
+            set(.available, (unserved, mayServe ? .refused : .notServing, health), at: now)
+        }
+
+        var problems = plan.notes.filter { $0.weight == .degraded }
+        if problems.isEmpty, let alarm = seen.quotaAlarm { problems = [alarm] }
+        let degraded: ConditionValue =
+            if let failure {
+                (.true, .stepFailed, failure)
+            } else if let first = problems.first {
+                (.true, first.reason, problems.map(\.message).joined(separator: "; "))
+            } else if endpoints.isEmpty || isStopped || healthy == voters {
+                (.false, .asExpected, "")
+            } else {
+                (.true, .membersNotServing, health)
+            }
+        set(.degraded, degraded, at: now)
+
+        let next = plan.waitingFor.map { "waiting for \($0)" } ?? plan.steps.first?.description
+        set(
+            .progressing,
+            plan.isChanging ? .true : .false,
+            reason: phase,
+            message: next ?? "",
+            at: now
+        )
+        set(.specMissing, seen.specMissing, at: now)
+
+        // What needs a user comes first, and what needs only time last.
+        let blocker =
+            plan.notes.first { $0.weight == .unmet } ?? problems.first
+            ?? plan.notes.first { $0.weight == .underway }
+        if let blocker {
+            set(.ready, (.false, blocker.reason, blocker.message), at: now)
+        } else if isAvailable, healthy == voters, failure == nil, !seen.isBeingRebuilt {
+            set(.ready, (.true, .asSpecified, health), at: now)
+        } else {
+            set(.ready, .false, reason: phase, message: failure ?? plan.reason, at: now)
+        }
+    }
+}
+
+extension Observation {
+    /// The result of the last hash comparison; nil if there was none.
+    var consistency: ConditionValue? {
+        guard case .read(let record) = record, let last = comparisons.last else { return nil }
+        let revision = "at revision \(last.revision)"
+        return switch last.verdict(voters: record.members.filter(\.isVoter).map(\.name)) {
+        case .agreed: (.true, .equal, "all voters' data hashes match \(revision)")
+        case .minority(let names):
+            (
+                .false, .dataDiffers,
+                "the data of \(names.joined(separator: ", ")) differs from the majority's "
+                    + "\(revision)"
+            )
+        case .split:
+            (.false, .dataDiverged, "no majority of voters has the same data hash \(revision)")
+        case .stalled(let names):
+            (
+                .false, .dataDiverged,
+                "writes after revision \(last.revision) are missing from "
+                    + names.joined(separator: ", ")
+            )
+        case .undecided:
+            (
+                .unknown, .dataUncompared,
+                "data hashes differ \(revision), and not all voters were compared"
+            )
+        case .unknown:
+            (.unknown, .dataUncompared, "not all voters could be compared \(revision)")
+        }
+    }
+
+    /// Set while the NOSPACE alarm makes the cluster reject puts.
+    package var quotaAlarm: Note? {
+        guard alarms.contains(where: { $0.kind == .noSpace }) else { return nil }
+        let message =
+            "the database reached its quota (NOSPACE), and puts are rejected until space is freed; "
+            + "if this recurs, raise spec.storage.quota or delete keys"
+        return Note(.degraded, .noSpace, message)
+    }
+
+    /// A restore or recovery is due or in progress. Its first steps find all members healthy.
+    fileprivate var isBeingRebuilt: Bool {
+        guard case .read(let record) = record else { return false }
+        return record.recovery != nil || ClusterView(record, self).wantedRestore != nil
+    }
+
+    fileprivate var recordedVoters: Int {
+        guard case .read(let record) = record else { return 0 }
+        return record.members.filter(\.isVoter).count + (record.strangers?.count ?? 0)
+    }
+
+    fileprivate var specMissing: ConditionValue {
+        if let missing { return (.true, .vanished, consequence(of: missing, spec)) }
+        guard let outOfReach else { return (.false, .declared, "") }
+        let message =
+            "cannot check whether a spec file declares this cluster (\(outOfReach)); its members "
+            + "keep running"
+        return (.unknown, .outOfReach, message)
+    }
+}
+
+private func consequence(of missing: SpecMissing, _ spec: ClusterSpec) -> String {
+    let fact = "no spec file declares this cluster"
+    guard spec.deletionPolicy == .delete else {
+        return "\(fact); its members keep running and its data is kept"
+    }
+    guard missing.sourceReadable, missing.vanishedTogether <= 1 else {
+        return "\(fact); its members keep running, because the removal may be an accident"
+    }
+    return "\(fact), and spec.deletionPolicy is Delete: 10 minutes after this was detected, its "
+        + "members are stopped and its data is moved to the trash, unless a spec file declares it "
+        + "again"
+}

@@ -1,0 +1,60 @@
+package import ClusterAPI
+
+/// How far a cluster is from the spec that the operator accepted last.
+package enum RolloutProgress: Hashable, Sendable {
+    case complete(generation: Int64)
+    /// The spec will not be met until a user acts.
+    case failed(String)
+    case waiting(String)
+
+    /// - Parameter isCurrent: The operator is at work, and the processes in the status still run.
+    package init(_ record: ClusterRecord, _ status: ClusterStatus, isCurrent: Bool) {
+        let generation = record.accepted.metadata.generation
+        let ready = status.condition(.ready)
+        let reason = ready?.status == .true ? nil : ready.flatMap { Reason(rawValue: $0.reason) }
+        let message = ready?.message ?? status.phase
+        let unobserved = RolloutProgress.waiting(
+            "waiting for the operator to reconcile the cluster"
+        )
+        let restore = record.unfinishedRestore
+        let failure = status.restore.flatMap { $0.phase == .failed ? $0 : nil }
+        if status.observedGeneration < generation {
+            self = unobserved
+        } else if let failure, failure.id == restore {
+            self = .failed("cannot start restore \(failure.id): \(failure.message)")
+        } else if restore != nil, reason == .restoreFailed {
+            self = .failed(message)
+        } else if reason == .rolloutHalted || reason == .restoreIgnored {
+            self = .failed(message)
+        } else if let restore, (ready?.status ?? .true) == .true || status.isAtRest {
+            // A restore also runs on a cluster that is down or hibernated.
+            self = .waiting("waiting for restore \(restore)")
+        } else if status.phase == Plan.Phase.stopped.rawValue {
+            let command = "etcd-operator up \(record.cluster.argument)"
+            self = .failed("the cluster is down; start it with `\(command)`")
+        } else if status.phase == Plan.Phase.hibernated.rawValue {
+            self = .complete(generation: status.observedGeneration)
+        } else if !isCurrent || status.incarnation != record.incarnation {
+            self = unobserved
+        } else if ready?.status == .true {
+            self = .complete(generation: status.observedGeneration)
+        } else {
+            self = .waiting(message)
+        }
+    }
+}
+
+extension ClusterRecord {
+    /// The ID in `spec.restore`, until that restore has replaced the cluster's data.
+    fileprivate var unfinishedRestore: String? {
+        guard let id = accepted.spec.restore?.id else { return nil }
+        let isDone = restores?.contains { $0.id == id && $0.isDone } ?? false
+        return isDone ? nil : id
+    }
+}
+
+extension ClusterStatus {
+    fileprivate var isAtRest: Bool {
+        phase == Plan.Phase.stopped.rawValue || phase == Plan.Phase.hibernated.rawValue
+    }
+}

@@ -1,0 +1,129 @@
+package import ClusterAPI
+
+/// The status of a cluster: a function of what was seen, what is planned and what the status was,
+/// so that conditions keep the time since which they hold.
+package func status(
+    of seen: Observation,
+    plan: Plan,
+    failure: String?,
+    previous: ClusterStatus?
+) -> ClusterStatus {
+    var status = ClusterStatus()
+    status.conditions = previous?.conditions ?? []
+    status.phase = plan.phase.rawValue
+    status.observedGeneration = seen.generation
+    status.updated = seen.now.wall
+    status.plan = PlanStatus(
+        next: plan.steps.first?.description,
+        reason: failure ?? plan.reason,
+        waitingFor: plan.waitingFor,
+        blockedBy: plan.blockedBy?.rawValue
+    )
+    status.plan?.jobs = plan.jobs.isEmpty ? nil : plan.jobs.map(\.description)
+    if case .read(let record) = seen.record {
+        describe(record, seen, previous, &status)
+    } else {
+        // The evidence that there was a cluster outlives its record (safety rule 11).
+        status.clusterID = previous?.clusterID
+    }
+    status.setConditions(seen, plan, failure)
+    status.backup = seen.backupStatus
+    status.restore = seen.restoreStatus
+    status.restores = seen.restoreHistory
+    status.warnings = seen.specWarnings.isEmpty ? nil : seen.specWarnings
+    status.judgeAuthentication(seen)
+    status.set(.backupHealthy, seen.backups.map(seen.backupHealth), at: seen.now.wall)
+    status.set(.restoreDrillPassed, seen.drillHealth, at: seen.now.wall)
+    // Without another comparison the last one stands.
+    if let verdict = seen.consistency { status.set(.dataConsistent, verdict, at: seen.now.wall) }
+    return status
+}
+
+private func describe(
+    _ record: ClusterRecord,
+    _ seen: Observation,
+    _ previous: ClusterStatus?,
+    _ status: inout ClusterStatus
+) {
+    let serving = seen.serving
+    status.incarnation = record.incarnation
+    status.lastDataLoss = record.lastDataLoss
+    status.replicas = record.members.count
+    status.readyReplicas = serving.count { member in
+        !member.probe.isLearner && record.member(member.name)?.isVoter == true
+    }
+    status.revision = serving.compactMap(\.probe.revision).max()
+    status.dbSize = serving.compactMap(\.probe.dbSize).max()
+    status.version = serving.compactMap(\.probe.version).min()
+    status.clusterID = record.phase == .planned ? nil : record.clusterID
+    // Endpoints are public only once the cluster cannot be seeded again (safety rule 11).
+    if record.phase == .bootstrapped {
+        // A learner answers little.
+        status.endpoints = record.members.filter(\.isVoter).map(\.clientURL)
+    }
+    let leaderID = seen.leaderID
+    status.leader = record.members.first { $0.id != nil && $0.id == leaderID }?.name
+    status.members = record.members.map { member in
+        let observed = seen.members.first { $0.name == member.name }
+        let old = previous?.members.first { $0.name == member.name }
+        return describe(member, observed, old, record, seen, leaderID)
+    }
+}
+
+private func describe(
+    _ member: ClusterRecord.Member,
+    _ observed: MemberObservation?,
+    _ old: MemberStatus?,
+    _ record: ClusterRecord,
+    _ seen: Observation,
+    _ leaderID: String?
+) -> MemberStatus {
+    var status = MemberStatus(
+        name: member.name,
+        id: member.id,
+        since: seen.now.wall,
+        slot: member.slot.number,
+        clientURL: member.clientURL,
+        peerURL: member.peerURL
+    )
+    guard let observed else { return status }
+    status.health = health(of: observed, seen)
+    status.message = message(of: observed)
+    if let old, old.health == status.health { status.since = old.since }
+    if observed.probe.isServing {
+        status.role =
+            observed.probe.isLearner || !member.isVoter
+            ? .learner : member.id == leaderID ? .leader : .follower
+    }
+    status.version = observed.probe.version ?? old?.version
+    status.dbSize = observed.probe.dbSize ?? old?.dbSize
+    status.revision = observed.probe.revision ?? old?.revision
+    status.revisionTime = observed.revisionTime(after: old, at: seen.now.wall)
+    status.restarts = observed.restarts
+    status.processID = observed.processID
+    return status
+}
+
+private func health(of member: MemberObservation, _ seen: Observation) -> MemberStatus.Health {
+    let since: Duration
+    switch member.process {
+    case .running(_, let start): since = start
+    case .adopted: since = .zero
+    case .foreign: return .unknown
+    case .none: return .stopped
+    }
+    if seen.serving.contains(where: { $0.name == member.name }) { return .healthy }
+    let failing = seen.now.monotonic - (member.failingSince ?? since)
+    if failing >= seen.spec.healing.unhealthyAfter { return .unhealthy }
+    return member.hasServed ? .notServing : .starting
+}
+
+private func message(of member: MemberObservation) -> String {
+    if !member.probe.message.isEmpty, member.isRunning { return member.probe.message }
+    if !member.isRunning, let exit = member.exits.last { return "\(exit.cause)" }
+    return switch member.directory {
+    case .damaged(let why), .foreign(let why), .unknown(let why): why
+    case .misplaced(let owner): "the directory at its path belongs to \(owner)"
+    case .intact, .empty, .gone, .aside: ""
+    }
+}

@@ -1,0 +1,67 @@
+package import ClusterAPI
+
+/// Something observed that must be persisted, because it may not be observable later.
+package enum Fact: Hashable, Sendable {
+    /// The member has a WAL. From now on an empty directory means lost data.
+    case hasLog(member: String)
+    /// A member marked for removal has exited because it was removed. The response to the removal
+    /// may have been lost, and no other member may be left to ask.
+    case unlisted(member: String, at: Timestamp)
+    /// Unmanaged voters count toward the quorum even when no member can list them.
+    case unmanagedVoters([Stranger])
+    /// The cluster serves for the first time since its last restore.
+    case restoreServed(at: Timestamp)
+    /// The member's data is corrupt. This is kept on its volume, not in the record.
+    case damaged(member: String, reason: String)
+
+    /// The members' copies of the record must be updated.
+    package var changesMembership: Bool {
+        switch self {
+        case .unlisted, .unmanagedVoters: true
+        case .hasLog, .restoreServed, .damaged: false
+        }
+    }
+
+    package static func unrecorded(in record: ClusterRecord, _ seen: Observation) -> [Fact] {
+        var facts: [Fact] = seen.members.compactMap { member in
+            member.unmarkedDamage.map { .damaged(member: member.name, reason: $0) }
+        }
+        guard record.phase != .planned else { return facts }
+        for member in record.members {
+            guard let observed = seen.member(member.name) else { continue }
+            if observed.directory == .intact, !member.hasLog {
+                facts.append(.hasLog(member: member.name))
+            }
+            // A recovery has already fixed whose votes count.
+            if record.recovery == nil, let departure = member.departure,
+                departure.unlistedAt == nil, observed.exits.last?.cause.saysItWasRemoved == true
+            {
+                facts.append(.unlisted(member: member.name, at: seen.now.wall))
+            }
+        }
+        if let found = seen.foundStrangers(record), found != record.strangers ?? [] {
+            facts.append(.unmanagedVoters(found))
+        }
+        if record.recovery == nil, record.restores?.last?.awaitsService == true,
+            VoterSet(seen).hasQuorum
+        {
+            facts.append(.restoreServed(at: seen.now.wall))
+        }
+        return facts
+    }
+}
+
+extension ClusterRecord {
+    package mutating func apply(_ facts: [Fact]) {
+        for fact in facts {
+            switch fact {
+            case .hasLog(let name): update(name) { $0.hasLog = true }
+            case .unlisted(let name, let time): update(name) { $0.departure?.unlistedAt = time }
+            case .unmanagedVoters(let found): strangers = found.isEmpty ? nil : found
+            case .restoreServed(let time):
+                if let last = restores?.indices.last { restores?[last].served = time }
+            case .damaged: continue
+            }
+        }
+    }
+}

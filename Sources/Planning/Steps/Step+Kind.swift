@@ -1,0 +1,77 @@
+extension Step {
+    /// The stable name of the step's type, as stored in the journal. Programs match on it, so a
+    /// released name never changes.
+    package var kind: String {
+        switch self {
+        case .allocate: "AllocateCluster"
+        case .adopt: "AdoptCluster"
+        case .adoptRecord: "RebuildRecord"
+        case .begin: "BeginBootstrap"
+        case .start: "StartMember"
+        case .withdrawLaunch: "ResetFailedStart"
+        case .markBootstrapped: "CompleteBootstrap"
+        case .stop: "StopMembers"
+        case .latch: "SetDesiredState"
+        case .discard: "TrashCluster"
+        case .retire: "MarkForRemoval"
+        case .recall: "CancelRemoval"
+        case .restart: "RestartMember"
+        case .moveLeader: "MoveLeader"
+        case .remove: "RemoveMember"
+        case .trash: "TrashMember"
+        case .purge: "PurgeTrash"
+        case .putAside: "MoveDirectoryAside"
+        case .putBack: "MoveDirectoryBack"
+        case .enlist: "AllocateMember"
+        case .addLearner: "AddLearner"
+        case .adoptLearner: "RecordLearner"
+        case .promote: "PromoteLearner"
+        case .admit: "RecordVoter"
+        case .compareHashes: "CompareHashes"
+        case .compact: "Compact"
+        case .defragment: "Defragment"
+        case .disarm: "DisarmAlarms"
+        case .beginRollout: "BeginRollout"
+        case .relaunch: "UpdateMember"
+        case .correctLaunch: "ReconfigureMember"
+        case .accept: "MarkUpdated"
+        case .rollBack: "RollBackMember"
+        case .haltRollout: "HaltRollout"
+        case .finishRollout: "CompleteRollout"
+        case .beginRestore: "BeginRestore"
+        case .beginRecovery: "BeginRecovery"
+        case .cancelRecovery: "CancelRecovery"
+        case .chooseSurvivor: "SelectSurvivor"
+        case .salvage: "SnapshotSurvivor"
+        case .abandonSurvivor: "AbandonSurvivor"
+        case .skipSalvage: "SkipSafetyBackup"
+        case .dropRestore: "DropRestore"
+        case .buildSeed: "CreateSeedMember"
+        case .retireOld: "RetireOldMembers"
+        }
+    }
+
+    /// The member that the step acts on: its name, or its ID for `remove`. Several names are
+    /// separated by commas. Nil for a step on the cluster as a whole.
+    package var target: String? {
+        switch self {
+        case .start(let member, _), .withdrawLaunch(let member), .retire(let member, _),
+            .recall(let member), .restart(let member), .moveLeader(let member),
+            .trash(let member), .putAside(let member, _), .putBack(let member, _),
+            .addLearner(let member), .adoptLearner(let member, _), .promote(let member),
+            .admit(let member), .defragment(let member), .relaunch(let member),
+            .correctLaunch(let member, _), .accept(let member), .rollBack(let member, _):
+            member
+        case .remove(let id): "\(id)"
+        case .chooseSurvivor(let member): member
+        case .stop(let members): members.joined(separator: ",")
+        case .allocate, .adopt, .adoptRecord, .begin, .markBootstrapped, .latch, .discard, .purge,
+            .enlist, .compareHashes, .compact, .disarm, .beginRollout, .haltRollout, .finishRollout,
+            .beginRestore, .beginRecovery, .cancelRecovery, .salvage, .abandonSurvivor,
+            .skipSalvage,
+            .dropRestore, .buildSeed,
+            .retireOld:
+            nil
+        }
+    }
+}

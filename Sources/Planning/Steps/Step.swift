@@ -1,0 +1,131 @@
+package import ClusterAPI
+
+/// One change to a cluster. Every step is idempotent.
+package enum Step: Hashable, Sendable {
+    // Bootstrap.
+
+    /// Choose a UID, a token and addresses, and record the cluster as `planned`.
+    case allocate(members: Int)
+    /// Record a running cluster that the operator did not start.
+    case adopt(from: String)
+    /// Save the record that the members' copies agree on.
+    indirect case adoptRecord(ClusterRecord)
+    /// Record the phase `started`, before any member runs.
+    case begin
+    case markBootstrapped
+
+    // Processes and files.
+
+    case start(member: String, as: InitialState)
+    /// Record that a start failed before the member had written anything.
+    case withdrawLaunch(member: String)
+    /// SIGTERM, then SIGKILL.
+    case stop(members: [String])
+    /// Stop one member, which a later plan starts again.
+    case restart(member: String)
+    case latch(ClusterRecord.Desired)
+    /// Move all of the cluster's files to the trash.
+    case discard
+    /// Move a removed member's files to the trash, and drop it from the record.
+    case trash(member: String)
+    /// Delete data from the trash.
+    case purge(data: String)
+    /// Move a member's directory out of another member's path.
+    case putAside(member: String, from: String)
+    /// Move a member's directory to its own path.
+    case putBack(member: String, from: String)
+
+    // Membership.
+
+    /// Choose a name and an address for one more member.
+    case enlist
+    case addLearner(member: String)
+    /// Record the ID under which the cluster already lists a learner.
+    case adoptLearner(member: String, id: EtcdMemberID)
+    case promote(member: String)
+    /// Record that a member votes.
+    case admit(member: String)
+    /// Mark a member for removal.
+    case retire(member: String, Departure)
+    /// Cancel a member's removal.
+    case recall(member: String)
+    /// Take a member off the member list.
+    case remove(id: EtcdMemberID)
+    case moveLeader(to: String)
+
+    // Maintenance.
+
+    case compareHashes
+    /// Drop all history before the current revision.
+    case compact
+    case defragment(member: String)
+    case disarm([Alarm])
+
+    // Rollouts.
+
+    indirect case beginRollout(EtcdCluster)
+    /// Record a member's new configuration, and stop it.
+    case relaunch(member: String)
+    /// Give a new configuration to a member that cannot run with its current one.
+    case correctLaunch(member: String, keepsEngine: Bool = false)
+    /// End a member's probation, and forget its previous configuration.
+    case accept(member: String)
+    /// Return a member to its previous configuration, and halt the rollout.
+    case rollBack(member: String, why: String)
+    case haltRollout(why: String)
+    case finishRollout
+
+    // Recovery and restore.
+
+    case beginRestore(PreparedRestore)
+    case beginRecovery
+    case cancelRecovery
+    /// Record whose data is salvaged; nil if no member has any.
+    case chooseSurvivor(member: String?)
+    /// Make a snapshot of all that the survivor holds.
+    case salvage
+    /// Return to selecting a survivor, after marking this one as damaged if a reason is given.
+    case abandonSurvivor(damage: String?)
+    /// Continue a restore without a safety backup.
+    case skipSalvage
+    /// Continue a recovery from the survivor instead of the newer backup.
+    case dropRestore
+    /// Create the first member of the new cluster.
+    case buildSeed
+    /// Mark the old members' directories as retired, and move them to the trash.
+    case retireOld
+
+    /// It is complete only when a process has exited.
+    var endsProcess: Bool {
+        switch self {
+        case .stop, .restart, .relaunch, .rollBack: true
+        default: false
+        }
+    }
+
+    /// For `Plan.waitingFor`.
+    package var end: String { "completion of: \(self)" }
+
+    /// It takes a member out of service, or moves data that could serve.
+    package var isDisruptive: Bool {
+        switch self {
+        case .stop, .discard, .restart, .moveLeader, .remove, .trash, .defragment, .relaunch,
+            .rollBack:
+            true
+        case .purge, .allocate, .adopt, .adoptRecord, .begin, .start, .withdrawLaunch,
+            .markBootstrapped, .latch, .retire, .recall, .putAside, .putBack, .enlist, .addLearner,
+            .adoptLearner, .promote, .admit, .compareHashes, .compact, .disarm, .beginRollout,
+            .correctLaunch, .accept, .haltRollout, .finishRollout, .beginRestore, .beginRecovery,
+            .cancelRecovery, .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage,
+            .dropRestore,
+            .buildSeed, .retireOld:
+            false
+        }
+    }
+}
+
+/// The value of `--initial-cluster-state`.
+package enum InitialState: String, Hashable, Sendable {
+    case new
+    case existing
+}

@@ -1,0 +1,81 @@
+import ClusterAPI
+
+/// Which data is lost, unknown or in use. These hold without a quorum to ask.
+extension ClusterView {
+    /// The best estimate of the managed voters when no quorum can confirm them. The record can lag:
+    /// a promotion may not be recorded yet, or the record was rebuilt from old copies.
+    package var presumedVoters: [MemberView] {
+        // A promoted learner knows that it votes. etcd 3.6 also claims so before it has applied
+        // anything.
+        let promoted = members.filter { member in
+            !member.record.isVoter && member.lifecycle != .removed && member.isRunning
+                && member.id != nil && member.probe.memberID == member.id
+                && !member.probe.isLearner && member.probe.appliedIndex ?? 0 > 0
+        }
+        let known = members.filter(\.votes) + promoted
+        // A cluster always has a voter: the last recorded one left after another was promoted.
+        if known.isEmpty { return staying.filter(\.record.launched) }
+        let survivors = known.filter { !$0.hasLostData }
+        guard record.phase == .bootstrapped, !survivors.isEmpty,
+            survivors.allSatisfy(\.isLeaderless)
+        else { return known }
+        // The survivors cannot elect a leader, so they must be counting a lost member's vote.
+        return known
+            + members.filter { member in
+                member.hasLostData
+                    && (member.record.isVoter ? !member.votes : member.record.launched)
+            }
+    }
+
+    /// Too few voters have their data to ever form a quorum.
+    package var hasLostQuorum: Bool {
+        let unmanaged = record.strangers ?? []
+        // A confirmed list proves a quorum, even if part of it is beyond the operator's reach.
+        if voters.hasQuorum || !unmanaged.isEmpty && list != nil { return false }
+        let presumed = presumedVoters
+        // With the user's approval, a silent unmanaged voter counts as lost.
+        let others = record.startedStrangers.count { voter in
+            !record.isRecoveryApproved || seen.strangerProbes[voter.id] != nil
+        }
+        let survivors = presumed.count { !$0.hasLostData } + others
+        return !VoterSet.isMajority(survivors, of: presumed.count + unmanaged.count)
+    }
+
+    /// No voter has its data, managed or not.
+    var hasLostAllData: Bool {
+        (record.startedStrangers.isEmpty || record.isRecoveryApproved)
+            && presumedVoters.allSatisfy(\.hasLostData)
+    }
+
+    /// A stopped member whose data is neither known to be intact nor proven lost. One is enough to
+    /// forbid every step that assumes a loss (safety rule 5, proven loss).
+    var memberWithUnknownData: MemberView? {
+        members.first { $0.health == .down && $0.directory != .intact }
+    }
+
+    /// Why some member's data is in use by a process that the operator cannot stop.
+    var dataInUse: String? {
+        for member in members {
+            if case .foreign(let why) = member.observed.process { return "\(member.name): \(why)" }
+            if member.isRunning, member.isStuck { return member.stuckMessage }
+        }
+        return nil
+    }
+}
+
+extension MemberView {
+    var stuckMessage: String {
+        "\(name)'s process has not exited after SIGKILL; check for a hung disk (state D in `ps`)"
+    }
+}
+
+/// A user approves a recovery with this annotation. Its value is the ID of the lost cluster, so it
+/// approves only one.
+private let approval = "etcd-operator.dev/recover-cluster"
+
+extension ClusterRecord {
+    var isRecoveryApproved: Bool { accepted.metadata.annotations[approval] == clusterID }
+
+    /// For messages: what to set.
+    var approvalText: String { "the annotation \(approval) to \"\(clusterID)\"" }
+}

@@ -1,0 +1,86 @@
+package import ClusterAPI
+
+/// Where a rollout stands.
+extension ClusterView {
+    /// Staying members that need a new configuration or a replacement.
+    var outdated: [MemberView] { staying.filter(isOutdated) }
+
+    func isOutdated(_ member: MemberView) -> Bool { record.isOutdated(member.record) }
+
+    /// Members must be replaced rather than restarted: their address, disk or engine changes, or
+    /// they are being adopted. A new member joins before each old one leaves.
+    package var isSurging: Bool {
+        let outdated = outdated.map(\.record)
+        guard !outdated.isEmpty, record.rollout?.halted == nil else { return false }
+        guard let rollout = record.rollout, !record.isAdopting else { return true }
+        let isEmbedded = rollout.target.spec.isEmbedded
+        return outdated.contains { member in
+            record.isMisplaced(member) || member.launch?.isEmbedded == !isEmbedded
+        }
+    }
+
+    /// The next member to join is the extra one of a surge.
+    var needsSurgeMember: Bool { staying.count == spec.replicas && isSurging }
+
+    /// A new member gets the rollout's configuration: it joins for a surge, or a healthy voter has
+    /// proven that configuration, or the learner already has it.
+    package var joinsWithRollout: Bool {
+        guard let rollout = record.rollout, rollout.halted == nil else { return false }
+        return isSurging
+            || staying.contains { member in
+                guard member.record.launch != nil else { return false }
+                if member.isJoining { return !record.isLaunchedOtherwise(member.record) }
+                return member.update == .current && member.health == .healthy && !isOutdated(member)
+            }
+    }
+
+    /// The spec by which a new member is placed and configured.
+    package var specForNewMembers: ClusterSpec {
+        ((joinsWithRollout ? record.rollout?.target : nil) ?? record.applied).spec
+    }
+
+    /// `2 of 3 members are updated to generation 4`
+    var rolloutProgress: String {
+        let done = members.count { !isOutdated($0) && $0.record.next == nil }
+        let state =
+            if record.isAdopting {
+                "managed by this operator"
+            } else if let rollout = record.rollout {
+                "updated to generation \(rollout.target.metadata.generation)"
+            } else {
+                "on the storage paths in the spec"
+            }
+        return "\(done) of \(counted(members.count, "member")) \(done == 1 ? "is" : "are") \(state)"
+    }
+
+    /// Why the rollout of the current spec has halted; nil if it has not.
+    var rolloutHalt: String? {
+        guard let rollout = record.rollout, let why = rollout.halted,
+            SpecDifference.all(from: rollout.goal.spec, of: record, to: spec).isEmpty
+        else { return nil }
+        return why
+    }
+
+    /// The spec has a higher quota than some member runs with.
+    var raisesQuota: Bool {
+        members.contains { member in
+            let quota = member.record.launch?.value(of: "quota-backend-bytes").flatMap { Int64($0) }
+            return quota.map { $0 < spec.storage.quota.bytes } ?? false
+        }
+    }
+
+    /// The edited field that changes the members' version or address, until a backup has been taken
+    /// since the edit (safety rule 22, staged changes).
+    var editAwaitingBackup: String? {
+        guard spec.upgrade.backupFirst == .required, let backups = seen.backups, !record.isAdopting
+        else { return nil }
+        if let last = backups.last, last.incarnation == record.incarnation,
+            last.generation >= record.accepted.metadata.generation
+        {
+            return nil
+        }
+        let applied = record.rollout?.target.spec ?? record.applied.spec
+        return SpecDifference.all(from: applied, of: record, to: spec).first(where: \.isUpgrade)?
+            .path
+    }
+}

@@ -1,0 +1,73 @@
+import ClusterAPI
+
+/// A cluster that has a record, as the rules see it. It is built once for each plan.
+package struct ClusterView: Sendable {
+    let record: ClusterRecord
+    let seen: Observation
+    /// In the order of the record.
+    let members: [MemberView]
+    /// The member list, if a quorum of this cluster has confirmed it.
+    let list: MemberList?
+    package let voters: VoterSet
+    let leaderID: EtcdMemberID?
+
+    package init(_ record: ClusterRecord, _ observation: Observation) {
+        var seen = observation
+        seen.record = .read(record)
+        self.record = record
+        self.seen = seen
+        members = record.members.map { MemberView($0, seen) }
+        list = seen.confirmedList
+        voters = VoterSet(list, seen)
+        leaderID = seen.leaderID
+    }
+
+    /// Nil without a usable record.
+    package init?(_ seen: Observation) {
+        guard case .read(let record) = seen.record else { return nil }
+        self.init(record, seen)
+    }
+
+    var spec: ClusterSpec { seen.spec }
+
+    /// The members that are not marked for removal.
+    var staying: [MemberView] { members.filter { !$0.isLeaving } }
+
+    /// The members whose removal other membership changes wait for.
+    var leaving: [MemberView] {
+        members.filter { $0.lifecycle == .removing || $0.lifecycle == .removed && !$0.isStuck }
+    }
+
+    var leader: MemberView? { members.first(where: isLeader) }
+
+    func member(_ name: String) -> MemberView? { members.first { $0.name == name } }
+
+    func isLeader(_ member: MemberView) -> Bool { member.id != nil && member.id == leaderID }
+
+    /// Time since a moment on the monotonic clock.
+    func elapsed(since moment: Duration) -> Duration { seen.now.monotonic - moment }
+
+    /// For messages: `90s`.
+    func seconds(since moment: Duration?) -> String {
+        "\(elapsed(since: moment ?? seen.now.monotonic).components.seconds)s"
+    }
+
+    /// A member that is marked for removal is off the member list, and its vote is not needed.
+    func hasLeft(_ member: MemberView) -> Bool {
+        guard member.isLeaving else { return false }
+        if let list, list.entry(member.id) == nil { return true }
+        // The others may not know that its removal was committed. They then need its vote once
+        // more to elect a leader.
+        return member.lifecycle == .removed && !members.contains(where: \.isLeaderless)
+    }
+
+    /// One or two members have no quorum to vouch for the operator's probes, so other evidence is
+    /// needed that this one is at fault: it is reachable and silent, or both report no leader.
+    func keepsSmallClusterDown(_ member: MemberView) -> Bool {
+        guard !VoterSet.toleratesFailure(members.count), seen.serving.isEmpty,
+            member.health == .unresponsive
+        else { return false }
+        return member.observed.silentSince != nil
+            || members.count { $0.probe.verdict == .noLeader } == 2
+    }
+}

@@ -1,0 +1,121 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// Which data a recovery uses, and when it turns to another source.
+@Suite struct RecoveryDecisionTests {
+    /// Five stopped voters, of which only orders-0 and orders-1 have their data.
+    private func recovering(_ change: (inout Recovery) -> Void = { _ in }) -> Observation {
+        var recovery = Recovery(why: "a majority is lost", at: Orders.now.wall)
+        change(&recovery)
+        var seen = Orders.voters(5).ended(0).ended(1).lost(2).lost(3).lost(4)
+        seen.memberList = nil
+        return seen.with { $0.recovery = recovery }
+    }
+
+    private func salvaging(failures: Int) -> Observation {
+        recovering { recovery in
+            recovery.phase = .salvaging
+            recovery.source = .init(
+                survivor: "orders-0",
+                lastTerm: 2,
+                lastIndex: 7,
+                undecided: 0,
+                token: "t"
+            )
+            recovery.failedSalvages = failures
+            recovery.lastFailure = .init(message: "killed", isDamage: false)
+        }
+    }
+
+    private func restore(id: String) -> ClusterSpec.Restore {
+        var restore = ClusterSpec.Restore()
+        restore.id = id
+        restore.backup = "latest"
+        return restore
+    }
+
+    @Test func `the WALs are read only once every member has stopped`() {
+        #expect(needsWALEnds(recovering()))
+        #expect(plan(recovering()).steps.isEmpty)
+        let running = recovering().with(0) { $0.process = .running(processID: 7, since: .zero) }
+        #expect(!needsWALEnds(running))
+        #expect(!needsWALEnds(Orders.healthy()))
+    }
+
+    @Test func `the survivor has the highest term, and then the highest index`() {
+        let byTerm = recovering().withWALs([0: (2, 9), 1: (3, 4)])
+        #expect(plan(byTerm).steps == [.chooseSurvivor(member: "orders-1")])
+        let byIndex = recovering().withWALs([0: (3, 5), 1: (3, 4)])
+        #expect(plan(byIndex).steps == [.chooseSurvivor(member: "orders-0")])
+    }
+
+    @Test(arguments: [
+        (Departure.Cause.dataDiffers, "orders-0"), (.removed, "orders-0"),
+        (.scaledDown, "orders-1"),
+    ])
+    func `a member with suspect data is the last resort`(cause: Departure.Cause, chosen: String) {
+        let seen = recovering().withWALs([0: (2, 1), 1: (3, 4)]).with { record in
+            record.update("orders-1") { $0.departure = Departure(cause, "", at: Orders.now.wall) }
+        }
+        #expect(plan(seen).steps == [.chooseSurvivor(member: chosen)])
+    }
+
+    @Test func `another survivor is selected when the chosen one is damaged`() {
+        let seen = salvaging(failures: 0).with(0) { $0.directory = .damaged("crc") }
+        #expect(plan(seen).steps == [.abandonSurvivor(damage: nil)])
+    }
+
+    @Test func `a survivor is abandoned after 60 failures, and only for another source`() {
+        let abandon = [Step.abandonSurvivor(damage: "cannot snapshot its data: killed")]
+        #expect(plan(salvaging(failures: 59)).steps == [.salvage])
+        #expect(plan(salvaging(failures: 60)).steps == abandon)
+        var alone = salvaging(failures: 60).lost(1)
+        #expect(plan(alone).steps == [.salvage])
+        alone.spec.restore = restore(id: "r1")
+        #expect(plan(alone).steps == abandon)
+    }
+
+    @Test(arguments: [(4, Step.salvage), (5, .skipSalvage)])
+    func `a restore goes without a safety backup after five failures`(failures: Int, step: Step) {
+        let wanted = restore(id: "r1")
+        var seen = salvaging(failures: failures).with { record in
+            record.recovery?.restore = PreparedRestore(wanted, tried: Orders.now.wall)
+        }
+        seen.spec.restore = wanted
+        #expect(plan(seen).steps == [step])
+    }
+
+    @Test(arguments: [
+        (4, true, 0, Step.buildSeed), (5, true, 0, .dropRestore), (9, false, 1799, .buildSeed),
+        (5, false, 1800, .dropRestore),
+    ])
+    func `a newer backup that cannot be restored gives way to the survivor`(
+        failures: Int,
+        isDamage: Bool,
+        waited: Int,
+        step: Step
+    ) {
+        let wanted = restore(id: RestoreOrigin.dataLossID(incarnation: 1))
+        let seen = salvaging(failures: 0).with { record in
+            var salvaged = Recovery.Salvaged(snapshot: "s", hasHash: true, revision: 5, bump: 0)
+            salvaged.at = Orders.now.wall.advanced(by: .seconds(-waited))
+            record.recovery?.phase = .building
+            record.recovery?.salvaged = salvaged
+            record.recovery?.restore = PreparedRestore(wanted, tried: Orders.now.wall)
+            record.recovery?.failedBuilds = failures
+            record.recovery?.lastFailure = .init(message: "bad", isDamage: isDamage)
+        }
+        #expect(plan(seen).steps == [step])
+    }
+
+    @Test func `observed facts are part of the plan`() {
+        let seen = Orders.healthy().with { $0.update("orders-0") { $0.hasLog = true } }
+            .with(1) { $0.unmarkedDamage = "crc" }
+        let expected: [Fact] = [
+            .damaged(member: "orders-1", reason: "crc"), .hasLog(member: "orders-1"),
+            .hasLog(member: "orders-2"),
+        ]
+        #expect(plan(seen).facts == expected)
+    }
+}
