@@ -99,16 +99,16 @@ package final class EtcdMembers: Members {
     package func addLearner(
         peerURL: String,
         through url: String
-    ) async throws(MemberError) -> String {
+    ) async throws(MemberError) -> EtcdMemberID {
         do throws(EtcdClientError) {
             let answer = try await client(url).memberAddLearner(peerURLs: [peerURL])
-            return "\(MemberID(rawValue: answer.member.id))"
+            return EtcdMemberID(answer.member.id)
         } catch {
             throw MemberError(error)
         }
     }
 
-    package func remove(_ id: String, through url: String) async throws(MemberError) {
+    package func remove(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
         do throws(EtcdClientError) {
             _ = try await client(url).memberRemove(EtcdMembers.number(id))
         } catch {
@@ -116,7 +116,7 @@ package final class EtcdMembers: Members {
         }
     }
 
-    package func promote(_ id: String, through url: String) async throws(MemberError) {
+    package func promote(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
         do throws(EtcdClientError) {
             _ = try await client(url).memberPromote(EtcdMembers.number(id))
         } catch {
@@ -124,7 +124,7 @@ package final class EtcdMembers: Members {
         }
     }
 
-    package func moveLeader(to id: String, from leader: String) async throws(MemberError) {
+    package func moveLeader(to id: EtcdMemberID, from leader: String) async throws(MemberError) {
         do throws(EtcdClientError) {
             _ = try await client(leader).moveLeader(to: EtcdMembers.number(id))
         } catch {
@@ -183,7 +183,7 @@ package final class EtcdMembers: Members {
     package func disarm(_ alarm: Alarm, through url: String) async throws(MemberError) {
         var request = AlarmRequest()
         request.action = .deactivate
-        request.memberID = UInt64(alarm.memberID, radix: 16) ?? 0
+        request.memberID = alarm.memberID.number ?? 0
         request.alarm =
             switch alarm.kind {
             case .noSpace: .nospace
@@ -245,8 +245,8 @@ package final class EtcdMembers: Members {
     }
 
     /// Ids come from members' own answers or from our computation.
-    private static func number(_ id: String) -> MemberID {
-        guard let number = UInt64(id, radix: 16) else { fatalError("\(id) is not a member ID") }
+    private static func number(_ id: EtcdMemberID) -> MemberID {
+        guard let number = id.number else { fatalError("\(id) is not a member ID") }
         return MemberID(rawValue: number)
     }
 }
@@ -294,7 +294,7 @@ extension MemberList {
             clusterID: "\(ClusterID(rawValue: answer.header.clusterID))",
             entries: answer.members.map { member in
                 Entry(
-                    id: "\(MemberID(rawValue: member.id))",
+                    id: EtcdMemberID(member.id),
                     name: member.name,
                     isLearner: member.isLearner,
                     peerURLs: member.peerUrls,

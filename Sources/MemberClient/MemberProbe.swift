@@ -55,8 +55,8 @@ struct MemberProbe {
         }
         var probe = Probe(.serving)
         probe.clusterID = "\(ClusterID(rawValue: answer.header.clusterID))"
-        probe.memberID = "\(MemberID(rawValue: answer.header.memberID))"
-        probe.leaderID = "\(MemberID(rawValue: answer.leader))"
+        probe.memberID = EtcdMemberID(answer.header.memberID)
+        probe.leaderID = EtcdMemberID(answer.leader)
         probe.revision = answer.header.revision
         probe.dbSize = answer.dbSize
         probe.dbSizeInUse = answer.dbSizeInUse
@@ -88,7 +88,7 @@ struct MemberProbe {
         // If this fails too, the first failure is the one to report.
         guard let status = try? await client.anonymousStatus(timeout: timeout) else { return probe }
         probe.clusterID = "\(ClusterID(rawValue: status.header.clusterID))"
-        probe.memberID = "\(MemberID(rawValue: status.header.memberID))"
+        probe.memberID = EtcdMemberID(status.header.memberID)
         probe.revision = status.header.revision
         probe.term = status.header.raftTerm
         if !status.hasQuorum {
@@ -105,7 +105,7 @@ struct MemberProbe {
         guard probe.isServing, !probe.isLearner else { return probe }
         do throws(EtcdClientError) {
             let reader = try await client.health(timeout: timeout)
-            if let reader, "\(reader)" != probe.memberID {
+            if let reader, EtcdMemberID(reader.rawValue) != probe.memberID {
                 probe.verdict = .unknown
                 probe.message = "two different members respond at this address"
             }
@@ -129,7 +129,7 @@ struct MemberProbe {
     private func memberList(of probe: Probe, isConfirmed: Bool) async -> MemberList? {
         do throws(EtcdClientError) {
             let answer = try await client.memberList(linearizable: isConfirmed, timeout: timeout)
-            let id = "\(MemberID(rawValue: answer.header.memberID))"
+            let id = EtcdMemberID(answer.header.memberID)
             return id == probe.memberID ? MemberList(answer) : nil
         } catch {
             return nil
@@ -142,7 +142,7 @@ struct MemberProbe {
         request.action = .get
         do throws(EtcdClientError) {
             return try await client.alarm(request, timeout: timeout).alarms.compactMap { alarm in
-                let id = "\(MemberID(rawValue: alarm.memberID))"
+                let id = EtcdMemberID(alarm.memberID)
                 return switch alarm.alarm {
                 case .nospace: Alarm(.noSpace, memberID: id)
                 case .corrupt: Alarm(.corrupt, memberID: id)

@@ -43,7 +43,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     private var isPaused = false
     private var isHibernating = false
     /// Who said that it serves when a defragmentation was decided, which is done beside the passes.
-    private var saidBefore: Set<String> = []
+    private var saidBefore: Set<EtcdMemberID> = []
     /// Whose data was wrong when the alarm CORRUPT was raised.
     private var rotten: Set<UInt64> = []
     /// The ids of the clusters whose recovery somebody has agreed to.
@@ -297,7 +297,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         // back a member that is not.
         let isRollout = record.member(process.name)?.next != nil
         if isRollout, voters.count < 3 {
-            let isHealthy = voters.allSatisfy { run.said.contains(String($0, radix: 16)) }
+            let isHealthy = voters.allSatisfy { run.said.contains(EtcdMemberID($0)) }
             if isHealthy && record.accepted.spec.replicas < 3 || !world.isServing(replica.id) {
                 return
             }
@@ -327,7 +327,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         let voters = run.voters
         let rest = voters.subtracting([replica.id])
         // Where all others serve there will be no better moment.
-        let serving = rest.count { saidBefore.contains(String($0, radix: 16)) }
+        let serving = rest.count { saidBefore.contains(EtcdMemberID($0)) }
         if serving < rest.count, serving < voters.count / 2 + 1 {
             let name = String(replica.id, radix: 16)
             report(
@@ -360,13 +360,13 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     /// Time has passed: who serves again, also if it only says so, or is no voter any more, is away
     /// no longer; and who has not come back for so long that it counts as a member that fails does
     /// that by itself. So does a member whose process somebody else has ended since.
-    func notices(_ said: Set<String> = []) {
+    func notices(_ said: Set<EtcdMemberID> = []) {
         guard !away.isEmpty else { return }
         let listed = world.newestRoster?.voters.map(\.id)
         let limit = world.options.unhealthyAfter * 1_000_000
         away = away.filter { id, step in
             listed?.contains(id) ?? true && !world.isServing(id)
-                && !said.contains(String(id, radix: 16)) && world.stage.now - step.at < limit
+                && !said.contains(EtcdMemberID(id)) && world.stage.now - step.at < limit
                 && (step.how == Self.restarted || world.runs(id))
         }
     }
@@ -380,7 +380,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         leaving rest: Set<UInt64>,
         of count: Int
     ) {
-        let serving = rest.count { run.said.contains(String($0, radix: 16)) }
+        let serving = rest.count { run.said.contains(EtcdMemberID($0)) }
         // Where nobody serves there is nothing to take away.
         guard serving < count / 2 + 1, !run.silent.contains(id) else { return }
         report(

@@ -190,7 +190,7 @@ final class OperatorMischief {
             else { return false }
             world.sizes[victim.data] = 8 << 30
             world.isCompacted = false
-            world.alarms = [Alarm(.noSpace, memberID: String(replica.id, radix: 16))]
+            world.alarms = [Alarm(.noSpace, memberID: EtcdMemberID(replica.id))]
         default: return false
         }
         return true
@@ -240,7 +240,7 @@ final class OperatorMischief {
         let known = Set((world.record?.strangers ?? []).map(\.id))
         guard
             world.visitors.allSatisfy({
-                $0.data == nil || known.contains(String($0.id, radix: 16))
+                $0.data == nil || known.contains(EtcdMemberID($0.id))
             }),
             world.startedVisitors == 0
                 || (intact - 1 + world.startedVisitors) * 2 > voters + visitors
@@ -300,7 +300,7 @@ final class OperatorMischief {
         else { return false }
         if generator.chance(0.3) { _ = destroy(.rot, &generator) }
         let id = generator.pick([0] + leader.roster.voters.map(\.id))
-        world.alarms.append(Alarm(.corrupt, memberID: String(id, radix: 16)))
+        world.alarms.append(Alarm(.corrupt, memberID: EtcdMemberID(id)))
         world.checker.raisesCorrupt()
         return true
     }

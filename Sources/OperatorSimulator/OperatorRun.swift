@@ -14,10 +14,10 @@ final class OperatorRun: @unchecked Sendable {  // because one thread drives the
     var held: [String: Int32] = [:]
     var ended: [String: [EndedProcess]] = [:]
     /// Ids of members that said they serve when they were asked last.
-    var said: Set<String> { saidOwn.union(saidOthers) }
-    var saidOwn: Set<String> = []
+    var said: Set<EtcdMemberID> { saidOwn.union(saidOthers) }
+    var saidOwn: Set<EtcdMemberID> = []
     /// Of those that somebody else has added.
-    var saidOthers: Set<String> = []
+    var saidOthers: Set<EtcdMemberID> = []
     /// Where nobody said so: ids of members whose port was within reach and that said nothing.
     var silent: Set<UInt64> = []
     /// Ids of the voters, as the members listed them then; empty when none did.

@@ -135,8 +135,8 @@ package final class OperatorSimulation {
             world.processes.allSatisfy({ mischief.settings.isIn($0.flags) }),
             record.members.allSatisfy(mischief.settings.isHome)
         else { return "the members' configuration does not match the spec" }
-        let names = Set(leader.roster.voters.map { String($0.id, radix: 16) })
-        guard record.members.allSatisfy(\.isVoter), names == Set(record.members.compactMap(\.id)),
+        let ids = Set(leader.roster.voters.map { EtcdMemberID($0.id) })
+        guard record.members.allSatisfy(\.isVoter), ids == Set(record.members.compactMap(\.id)),
             leader.roster.members.count == mischief.replicas
         else { return "the membership does not match the cluster record" }
         guard leader.commit == leader.lastIndex,

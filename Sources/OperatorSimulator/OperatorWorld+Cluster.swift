@@ -27,7 +27,7 @@ extension OperatorWorld {
         let voters = newest.roster.voters.filter { voter in
             !removedByHand.contains(voter.id) && !visitors.contains { $0.id == voter.id }
         }
-        .map { String($0.id, radix: 16) }
+        .map { EtcdMemberID($0.id) }
         return Set(voters) == Set(record.members.filter(\.isVoter).compactMap(\.id))
     }
 

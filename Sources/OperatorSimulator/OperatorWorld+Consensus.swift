@@ -356,7 +356,7 @@ extension OperatorWorld {
                 token: process.flags["initial-cluster-token"] ?? ""
             )
             let members = zip(identity.memberIDs, cluster)
-                .map { (id: UInt64($0, radix: 16) ?? 0, name: $1.name, url: $1.url) }
+                .map { (id: $0.number ?? 0, name: $1.name, url: $1.url) }
                 .sorted { $0.id < $1.id }
             guard let own = members.first(where: { $0.name == process.name }),
                 let clusterID = UInt64(identity.clusterID, radix: 16)

@@ -32,7 +32,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         run.silent = looks.contains { $0.probe.isServing && !$0.probe.isLearner } ? [] : silent
         let leaders = looks.filter { $0.probe.leaderID == $0.probe.memberID }
         let list = (leaders + looks).lazy.compactMap(\.list).first
-        let voters = list?.entries.filter { !$0.isLearner }.compactMap { UInt64($0.id, radix: 16) }
+        let voters = list?.entries.filter { !$0.isLearner }.compactMap { $0.id.number }
         run.voters = Set(voters ?? [])
         return looks
     }
@@ -66,8 +66,8 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
             probe = Probe(world.alarms.isEmpty ? .serving : .servingWithAlarm)
         }
         probe.clusterID = String(replica.clusterID, radix: 16)
-        probe.memberID = String(replica.id, radix: 16)
-        probe.leaderID = replica.leader == 0 ? nil : String(replica.leader, radix: 16)
+        probe.memberID = EtcdMemberID(replica.id)
+        probe.leaderID = replica.leader == 0 ? nil : EtcdMemberID(replica.leader)
         probe.revision = replica.story.revision
         probe.dbSize = world.sizes[process.data] ?? OperatorWorld.usualSize
         probe.dbSizeInUse = OperatorWorld.usualSize
@@ -92,7 +92,10 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         return world.list(of: leader)
     }
 
-    func addLearner(peerURL: String, through url: String) async throws(MemberError) -> String {
+    func addLearner(
+        peerURL: String,
+        through url: String
+    ) async throws(MemberError) -> EtcdMemberID {
         let id = try await mutate(url) { (leader) throws(MemberError) in
             try world.mayReconfigure(leader)
             if leader.roster.members.contains(where: { $0.url == peerURL }) {
@@ -106,13 +109,13 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
             world.checker.adds()
             return id
         }
-        return String(id, radix: 16)
+        return EtcdMemberID(id)
     }
 
-    func remove(_ id: String, through url: String) async throws(MemberError) {
+    func remove(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
         try await mutate(url) { (leader) throws(MemberError) in
             try world.mayReconfigure(leader)
-            guard let number = UInt64(id, radix: 16), let member = leader.roster.member(number)
+            guard let number = id.number, let member = leader.roster.member(number)
             else { throw MemberError(.notFound, "etcdserver: member not found") }
             let others = leader.roster.voters.filter { $0.id != number }
             let healthy = others.count { world.answers($0, to: leader) }
@@ -124,10 +127,10 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
     }
 
-    func promote(_ id: String, through url: String) async throws(MemberError) {
+    func promote(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
         try await mutate(url) { (leader) throws(MemberError) in
             try world.mayReconfigure(leader)
-            guard let number = UInt64(id, radix: 16), let member = leader.roster.member(number)
+            guard let number = id.number, let member = leader.roster.member(number)
             else { throw MemberError(.notFound, "etcdserver: member not found") }
             guard member.isLearner else {
                 throw MemberError(.alreadyDone, "etcdserver: can only promote a learner member")
@@ -142,9 +145,9 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
     }
 
-    func moveLeader(to id: String, from leader: String) async throws(MemberError) {
+    func moveLeader(to id: EtcdMemberID, from leader: String) async throws(MemberError) {
         try await mutate(leader) { (replica) throws(MemberError) in
-            guard let number = UInt64(id, radix: 16), let heir = replica.roster.member(number),
+            guard let number = id.number, let heir = replica.roster.member(number),
                 let next = world.partner(heir, of: replica)
             else { throw MemberError(.notYet, "etcdserver: bad leader transferee") }
             if replica.isLeader { world.checker.deposes(replica, run) }
@@ -268,7 +271,7 @@ extension OperatorWorld {
                     visitors.first { $0.url == member.url && !member.name.isEmpty }?.clientURL
                     ?? processes.first { $0.peerURL == member.url }?.clientURL
                 return MemberList.Entry(
-                    id: String(member.id, radix: 16),
+                    id: EtcdMemberID(member.id),
                     name: member.name,
                     isLearner: member.isLearner,
                     peerURLs: [member.url],

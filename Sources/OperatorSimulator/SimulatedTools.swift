@@ -62,7 +62,7 @@ struct SimulatedTools: RecoveryTools, ProgramStore {
 
     func restore(_ member: FirstMember) async throws(OperatorError) {
         let identity = ExpectedIdentity(peerURLs: [member.peerURL], token: member.token)
-        guard let id = UInt64(identity.memberIDs[0], radix: 16),
+        guard let id = identity.memberIDs[0].number,
             let clusterID = UInt64(identity.clusterID, radix: 16)
         else { fatalError("the member or cluster ID is not hexadecimal") }
         let saved: [UInt8]

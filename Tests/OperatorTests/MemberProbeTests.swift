@@ -26,8 +26,10 @@ import Testing
     @Test func `a member that serves tells who it is and who the members are`() async throws {
         let look = try await look { $0.status.dbSize = 4096 }
         #expect(look.probe.verdict == .serving)
-        #expect((look.probe.clusterID, look.probe.memberID) == ("9", "7"))
-        #expect((look.probe.leaderID, look.probe.revision, look.probe.dbSize) == ("7", 5, 4096))
+        #expect(look.probe.clusterID == "9")
+        #expect(look.probe.memberID == "7")
+        #expect(look.probe.leaderID == "7")
+        #expect((look.probe.revision, look.probe.dbSize) == (5, 4096))
         #expect(look.list?.entries.map(\.name) == ["orders-0"])
         #expect(look.alarms.isEmpty)
     }

@@ -16,7 +16,7 @@ extension MemberStepTests {
         var record: ClusterRecord?
         private let executor: Executor
 
-        init(joining id: String?? = .none) throws {
+        init(joining id: EtcdMemberID?? = .none) throws {
             var record = Sample.record(phase: .bootstrapped)
             for index in record.members.indices {
                 record.members[index].launched = true
@@ -60,7 +60,7 @@ extension MemberStepTests {
             return record
         }
 
-        func id(_ index: Int) -> String { known.members[index].id ?? "" }
+        func id(_ index: Int) -> EtcdMemberID { known.members[index].id ?? "" }
         func url(_ index: Int) -> String { known.members[index].slot.clientURL }
 
         /// What a pass would see: everybody serves but those that are named.

@@ -33,7 +33,7 @@ enum Sample {
         on disk: any Disk
     ) throws {
         let id = try #require(record.members[owner].id)
-        let ids = [id, record.clusterID].map { UInt64($0, radix: 16) ?? 0 }
+        let ids = [id.number ?? 0, UInt64(record.clusterID, radix: 16) ?? 0]
         try WAL.create(
             on: disk,
             directory: place.data + "/member/wal",

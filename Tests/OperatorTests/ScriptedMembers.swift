@@ -72,7 +72,10 @@ final class ScriptedMembers: Members {
         return answer
     }
 
-    func addLearner(peerURL: String, through url: String) async throws(MemberError) -> String {
+    func addLearner(
+        peerURL: String,
+        through url: String
+    ) async throws(MemberError) -> EtcdMemberID {
         try perform("add", peerURL) { state in
             state.list.entries.append(
                 .init(id: "f9", name: "", isLearner: true, peerURLs: [peerURL])
@@ -81,19 +84,21 @@ final class ScriptedMembers: Members {
         return "f9"
     }
 
-    func remove(_ id: String, through url: String) async throws(MemberError) {
-        try perform("remove", id) { state in state.list.entries.removeAll { $0.id == id } }
+    func remove(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
+        try perform("remove", id.description) { state in
+            state.list.entries.removeAll { $0.id == id }
+        }
     }
 
-    func promote(_ id: String, through url: String) async throws(MemberError) {
-        try perform("promote", id) { state in
+    func promote(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
+        try perform("promote", id.description) { state in
             for index in state.list.entries.indices where state.list.entries[index].id == id {
                 state.list.entries[index].isLearner = false
             }
         }
     }
 
-    func moveLeader(to id: String, from leader: String) async throws(MemberError) {
+    func moveLeader(to id: EtcdMemberID, from leader: String) async throws(MemberError) {
         try perform("move", "\(leader) \(id)")
     }
 
@@ -123,7 +128,7 @@ final class ScriptedMembers: Members {
     }
 
     func disarm(_ alarm: Alarm, through url: String) async throws(MemberError) {
-        try perform("disarm", alarm.memberID)
+        try perform("disarm", alarm.memberID.description)
     }
 
     func settle(through url: String) async throws(MemberError) {

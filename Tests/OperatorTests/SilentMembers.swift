@@ -18,19 +18,19 @@ struct SilentMembers: Members {
     func addLearner(
         peerURL: String,
         through url: String
-    ) async throws(MemberError) -> String {
+    ) async throws(MemberError) -> EtcdMemberID {
         throw Self.silence
     }
 
-    func remove(_ id: String, through url: String) async throws(MemberError) {
+    func remove(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
         throw Self.silence
     }
 
-    func promote(_ id: String, through url: String) async throws(MemberError) {
+    func promote(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
         throw Self.silence
     }
 
-    func moveLeader(to id: String, from leader: String) async throws(MemberError) {
+    func moveLeader(to id: EtcdMemberID, from leader: String) async throws(MemberError) {
         throw Self.silence
     }
 

@@ -212,7 +212,7 @@ import Testing
         var seen = joining
         seen.spec.replicas = 4
         let url = seen.known.members[3].slot.peerURL
-        func listing(_ name: String, learner: Bool, id: String = "f9") -> Observation {
+        func listing(_ name: String, learner: Bool, id: EtcdMemberID = "f9") -> Observation {
             var copy = seen
             copy.memberList?.entries.removeAll { $0.id == "f3" }
             copy.memberList?.entries.append(

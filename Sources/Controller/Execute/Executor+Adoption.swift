@@ -42,7 +42,7 @@ extension Executor {
         of entry: MemberList.Entry,
         at endpoint: String
     ) throws(OperatorError) -> ClusterRecord.Member.Address {
-        let name = entry.name.isEmpty ? entry.id : entry.name
+        let name = entry.name.isEmpty ? entry.id.description : entry.name
         guard !entry.isLearner, let client = entry.clientURLs.first, let peer = entry.peerURLs.first
         else {
             throw OperatorError(

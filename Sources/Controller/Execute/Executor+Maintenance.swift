@@ -41,7 +41,8 @@ extension Executor {
             }
         }
         for (id, url) in seen.strangerURLs where seen.servingStrangers.contains(id) {
-            found.answers[id] = try? await members.hash(at: revision, of: url, isStranger: true)
+            let answer = try? await members.hash(at: revision, of: url, isStranger: true)
+            found.answers[id.description] = answer
         }
         found.at = clocks.monotonicNow()
         return .found(.compared(found))

@@ -89,7 +89,7 @@ extension Executor {
     }
 
     func remove(
-        _ id: String,
+        _ id: EtcdMemberID,
         _ record: inout ClusterRecord,
         _ seen: Observation
     ) async throws(MemberError) -> Outcome {
@@ -122,7 +122,7 @@ extension Executor {
 
     /// From now on the member does not count toward a quorum.
     private func recordRemoval(
-        of id: String,
+        of id: EtcdMemberID,
         _ record: inout ClusterRecord
     ) async throws(MemberError) {
         guard let name = record.members.first(where: { $0.id == id && $0.departure != nil })?.name
@@ -164,8 +164,8 @@ extension MemberList {
     /// For the journal: `a1b2 orders-0, c3d4 (learner)`.
     fileprivate var summary: String {
         entries.map { entry in
-            [entry.id, entry.name, entry.isLearner ? "(learner)" : ""].filter { !$0.isEmpty }
-                .joined(separator: " ")
+            let words = [entry.id.description, entry.name, entry.isLearner ? "(learner)" : ""]
+            return words.filter { !$0.isEmpty }.joined(separator: " ")
         }.joined(separator: ", ")
     }
 }

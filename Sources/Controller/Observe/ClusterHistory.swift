@@ -10,7 +10,7 @@ package struct ClusterHistory {
     /// The highest revision that any member reported.
     private var revision: Int64 = 0
     /// When each unmanaged member was first listed, by ID.
-    private var unmanagedSince: [String: Duration] = [:]
+    private var unmanagedSince: [EtcdMemberID: Duration] = [:]
     private var quorumLostSince: Duration?
     private var lostVoters: Set<String> = []
     private var quorumSince: Duration?
@@ -22,7 +22,7 @@ package struct ClusterHistory {
     private var areProbesValid = false
     private var memberList: MemberList?
     private var leaderlessList: MemberList?
-    private var unmanagedProbes: [String: Probe] = [:]
+    private var unmanagedProbes: [EtcdMemberID: Probe] = [:]
     private var alarms: [Alarm] = []
     private var alarmedAt = Duration.zero
     private var defragmentDue: Set<String> = []

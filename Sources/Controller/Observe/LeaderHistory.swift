@@ -4,7 +4,7 @@ package import Planning
 /// in the term.
 package struct LeaderHistory {
     private struct Leader {
-        let id: String
+        let id: EtcdMemberID
         let term: UInt64?
         /// When the leader was last observed.
         let at: Duration

@@ -36,7 +36,7 @@ extension Members {
     /// with the expected IDs count.
     private func probeUnmanagedVoters(
         _ record: ClusterRecord
-    ) async -> [(id: String, url: String, probe: Probe)] {
+    ) async -> [(id: EtcdMemberID, url: String, probe: Probe)] {
         let endpoints = record.startedStrangers.flatMap { voter in
             voter.clientURLs.map { (id: voter.id, url: $0) }
         }

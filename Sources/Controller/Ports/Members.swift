@@ -18,13 +18,13 @@ package protocol Members: Sendable {
     func list(from url: String) async throws(MemberError) -> MemberList
 
     /// Returns the new member's id.
-    func addLearner(peerURL: String, through url: String) async throws(MemberError) -> String
+    func addLearner(peerURL: String, through url: String) async throws(MemberError) -> EtcdMemberID
 
-    func remove(_ id: String, through url: String) async throws(MemberError)
+    func remove(_ id: EtcdMemberID, through url: String) async throws(MemberError)
 
-    func promote(_ id: String, through url: String) async throws(MemberError)
+    func promote(_ id: EtcdMemberID, through url: String) async throws(MemberError)
 
-    func moveLeader(to id: String, from leader: String) async throws(MemberError)
+    func moveLeader(to id: EtcdMemberID, from leader: String) async throws(MemberError)
 
     /// - Parameter isStranger: The member is unmanaged, and gets no credentials.
     func hash(

@@ -48,7 +48,8 @@ extension ClusterRecord {
 extension ClusterRecord.Member {
     /// `orders-3 (f9) at http://127.0.0.1:23796, non-voter`.
     fileprivate var journalPhrase: String {
-        "\(name) (\(id ?? "no ID")) at \(clientURL), \(isVoter ? "voter" : "non-voter")"
+        let idText = id?.description ?? "no ID"
+        return "\(name) (\(idText)) at \(clientURL), \(isVoter ? "voter" : "non-voter")"
             + (departure == nil ? "" : ", marked for removal")
     }
 }

@@ -354,7 +354,7 @@ package struct MemberDirectory: Sendable {
             let owner = try Survivor.owner(ofSegment: segment, on: disk),
             String(owner.cluster, radix: 16) == record.clusterID
         else { return nil }
-        let id = String(owner.member, radix: 16)
+        let id = EtcdMemberID(owner.member)
         return record.members.first { $0.id == id }?.name
     }
 }

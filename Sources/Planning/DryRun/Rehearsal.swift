@@ -271,7 +271,7 @@ package struct Rehearsal {
     private static func answer(
         of member: ClusterRecord.Member,
         in record: ClusterRecord,
-        ledBy leaderID: String?
+        ledBy leaderID: EtcdMemberID?
     ) -> Probe {
         var probe = Probe(.serving)
         probe.clusterID = record.clusterID

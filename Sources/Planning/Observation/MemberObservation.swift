@@ -139,8 +139,8 @@ package struct Probe: Hashable, Sendable {
     package var verdict: Verdict
     /// Ids are lower-case hexadecimal; nil is what the member did not tell.
     package var clusterID: String?
-    package var memberID: String?
-    package var leaderID: String?
+    package var memberID: EtcdMemberID?
+    package var leaderID: EtcdMemberID?
     package var revision: Int64?
     package var dbSize: Int64?
     package var dbSizeInUse: Int64?

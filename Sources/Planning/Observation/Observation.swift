@@ -22,9 +22,9 @@ package struct Observation: Hashable, Sendable {
     /// The member list as one has it that knows no leader; nil while a quorum confirms one.
     package var leaderlessList: MemberList?
     /// What voters of somebody else's have answered, by their ids.
-    package var strangerProbes: [String: Probe] = [:]
+    package var strangerProbes: [EtcdMemberID: Probe] = [:]
     /// Where.
-    package var strangerURLs: [String: String] = [:]
+    package var strangerURLs: [EtcdMemberID: String] = [:]
     /// Raised alarms, as a member that serves lists them.
     package var alarms: [Alarm]
     /// When the newest alarm CORRUPT was first seen, on the monotonic clock.
@@ -39,7 +39,7 @@ package struct Observation: Hashable, Sendable {
     package var defragmentDue: Set<String>
     /// Whom the cluster lists and the record does not have: since when, on the monotonic clock, by
     /// id.
-    package var strangers: [String: Duration]
+    package var strangers: [EtcdMemberID: Duration]
     /// Since when a majority's data is known to be lost, on the monotonic clock.
     package var quorumLostSince: Duration?
     /// How leaders lost their office within the last five minutes, oldest first.
@@ -117,7 +117,7 @@ extension Observation {
     }
 
     /// The ids of somebody else's voters that serve.
-    package var servingStrangers: Set<String> {
+    package var servingStrangers: Set<EtcdMemberID> {
         Set(strangerProbes.filter { $0.value.isServing && !$0.value.isLearner }.keys)
     }
 
@@ -131,7 +131,7 @@ extension Observation {
 
     /// The id of the leader: who says so of itself, else whom other voters name; nil when nobody
     /// does.
-    package var leaderID: String? {
+    package var leaderID: EtcdMemberID? {
         let named = serving.filter { $0.probe.leaderID != nil && !$0.probe.isLearner }
         let leader = named.first { $0.probe.leaderID == $0.probe.memberID }
         return (leader ?? named.first)?.probe.leaderID
@@ -177,8 +177,7 @@ package struct SpecMissing: Hashable, Sendable {
 /// The members of a cluster as etcd itself lists them.
 package struct MemberList: Hashable, Sendable {
     package struct Entry: Hashable, Sendable {
-        /// Lower-case hexadecimal.
-        package var id: String
+        package var id: EtcdMemberID
         /// Empty until the member has started once.
         package var name: String
         package var isLearner: Bool
@@ -187,7 +186,7 @@ package struct MemberList: Hashable, Sendable {
         package var clientURLs: [String]
 
         package init(
-            id: String,
+            id: EtcdMemberID,
             name: String,
             isLearner: Bool,
             peerURLs: [String] = [],
@@ -212,7 +211,7 @@ package struct MemberList: Hashable, Sendable {
 
     package var voters: Int { entries.count { !$0.isLearner } }
 
-    package func entry(_ id: String?) -> Entry? {
+    package func entry(_ id: EtcdMemberID?) -> Entry? {
         entries.first { $0.id == id }
     }
 
@@ -230,9 +229,9 @@ package struct Alarm: Hashable, Sendable {
 
     package var kind: Kind
     /// Lower-case hexadecimal; etcd also raises alarms for the id 0.
-    package var memberID: String
+    package var memberID: EtcdMemberID
 
-    package init(_ kind: Kind, memberID: String) {
+    package init(_ kind: Kind, memberID: EtcdMemberID) {
         self.kind = kind
         self.memberID = memberID
     }

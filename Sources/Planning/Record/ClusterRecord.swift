@@ -103,7 +103,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         package let slot: Slot
         /// etcd's member id in lower-case hexadecimal: computed beforehand for the first members,
         /// and for others known, and written down, once the cluster has added them.
-        package var id: String?
+        package var id: EtcdMemberID?
         /// It has a vote, as far as is known. False of one that joins until it is promoted.
         package var isVoter: Bool
         /// Set when it is on its way out, before anything is done about that.
@@ -139,7 +139,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
             name: String,
             ordinal: Int,
             slot: Slot,
-            id: String?,
+            id: EtcdMemberID?,
             isVoter: Bool = true,
             launched: Bool = false,
             hasLog: Bool = false,

@@ -41,8 +41,8 @@ package struct Departure: Hashable, Sendable, Codable {
 /// A member that is no more.
 package struct Departed: Hashable, Sendable, Codable {
     package var member: String
-    /// Lower-case hexadecimal; nil when the cluster had never added it.
-    package var id: String?
+    /// Nil when the cluster had never added it.
+    package var id: EtcdMemberID?
     package var wasVoter: Bool
     package var cause: Departure.Cause
     package var at: Timestamp
@@ -53,7 +53,7 @@ package struct Departed: Hashable, Sendable, Codable {
 
     package init(
         member: String,
-        id: String?,
+        id: EtcdMemberID?,
         wasVoter: Bool,
         cause: Departure.Cause,
         at: Timestamp,

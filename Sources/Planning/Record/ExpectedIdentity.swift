@@ -6,8 +6,9 @@ import Crypto
 /// bytes of SHA-1 over its peer URLs and the token, the cluster's id the same over the members'
 /// ids in ascending order, eight bytes each, most significant first.
 package struct ExpectedIdentity: Hashable, Sendable {
-    /// In the order of the URLs given; lower-case hexadecimal.
-    package let memberIDs: [String]
+    /// In the order of the URLs given.
+    package let memberIDs: [EtcdMemberID]
+    /// Lower-case hexadecimal.
     package let clusterID: String
 
     /// One peer URL for each member.
@@ -16,7 +17,7 @@ package struct ExpectedIdentity: Hashable, Sendable {
         let bytes = ids.sorted().flatMap { id in
             (0..<8).map { UInt8(truncatingIfNeeded: id >> UInt64(56 - 8 * $0)) }
         }
-        memberIDs = ids.map { String($0, radix: 16) }
+        memberIDs = ids.map { EtcdMemberID($0) }
         clusterID = String(ExpectedIdentity.id(of: bytes), radix: 16)
     }
 

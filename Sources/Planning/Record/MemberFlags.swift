@@ -93,7 +93,7 @@ package struct MemberFlags {
     private func others(in list: MemberList, of member: ClusterRecord.Member) -> [String] {
         list.entries.flatMap { entry in
             let name = entry.id == member.id ? member.name : entry.name
-            return entry.peerURLs.map { "\(name.isEmpty ? entry.id : name)=\($0)" }
+            return entry.peerURLs.map { "\(name.isEmpty ? entry.id.description : name)=\($0)" }
         }
     }
 }

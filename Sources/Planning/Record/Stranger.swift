@@ -4,13 +4,12 @@ import ClusterAPI
 ///
 /// Its vote counts like any other. Nobody here can start it, or tell what it knows.
 package struct Stranger: Hashable, Sendable, Codable {
-    /// Lower-case hexadecimal.
-    package var id: String
+    package var id: EtcdMemberID
     /// Empty of one that has never started: it can know nothing.
     package var name: String
     package var clientURLs: [String]
 
-    package init(id: String, name: String, clientURLs: [String]) {
+    package init(id: EtcdMemberID, name: String, clientURLs: [String]) {
         self.id = id
         self.name = name
         self.clientURLs = clientURLs
@@ -19,7 +18,7 @@ package struct Stranger: Hashable, Sendable, Codable {
     package var hasStarted: Bool { !name.isEmpty }
 
     /// For messages.
-    var summary: String { hasStarted ? "\(name) (\(id))" : id }
+    var summary: String { hasStarted ? "\(name) (\(id))" : id.description }
 }
 
 extension ClusterRecord {

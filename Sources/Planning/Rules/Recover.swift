@@ -150,7 +150,7 @@ private struct Candidate: Comparable {
         name = member.name
         trust = cause == .dataDiffers || cause == .removed ? 0 : 1
         self.end = end
-        id = member.id.flatMap { UInt64("\($0)", radix: 16) } ?? 0
+        id = member.id?.number ?? 0
     }
 
     static func < (left: Candidate, right: Candidate) -> Bool {

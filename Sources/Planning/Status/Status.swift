@@ -76,11 +76,11 @@ private func describe(
     _ old: MemberStatus?,
     _ record: ClusterRecord,
     _ seen: Observation,
-    _ leaderID: String?
+    _ leaderID: EtcdMemberID?
 ) -> MemberStatus {
     var status = MemberStatus(
         name: member.name,
-        id: member.id,
+        id: member.id?.description,
         since: seen.now.wall,
         slot: member.slot.number,
         clientURL: member.clientURL,
