@@ -130,7 +130,7 @@ extension ClusterWorker {
         // The command is saved, so a failure to report it must not look like a refusal.
         let reason = "`\(command.rawValue)` was requested"
         let change = StepChange(before: before.rawValue, after: changed.desired.rawValue)
-        await reporter.journal(.latch(changed.desired), reason, change, result: "done")
+        await reporter.journal(.setDesiredState(changed.desired), reason, change, result: "done")
         await reporter.emit(.normal, .ordered, reason)
     }
 

@@ -189,7 +189,7 @@ package actor ClusterWorker {
         seen.rejected = spec.rejection ?? refusal
         seen.outOfReach = spec.readError
         seen.backupRequests = spec.backupRequests.map(\.metadata.name)
-        seen.underWay = backgroundStep?.step
+        seen.runningStep = backgroundStep?.step
         if let jump = observer.history.clockJump(at: now) { await reporter.reportClockJump(jump) }
         return await observer.observe(
             seen,

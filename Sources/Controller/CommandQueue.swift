@@ -80,7 +80,7 @@ struct CommandQueue {
         switch command {
         case .up: return .success(())
         case .down where known.desired != .down, .delete where known.desired != .deleted:
-            let other = "superseded by a later command: \(Step.latch(known.desired))"
+            let other = "superseded by a later command: \(Step.setDesiredState(known.desired))"
             return .failure(OperatorError(.refused, other))
         case .down where plan.phase == .stopped && plan.steps.isEmpty: return .success(())
         case .down, .delete:

@@ -18,7 +18,7 @@ package final class Fleet: Sendable {
         /// The time of the last observation, which stops advancing if a disk hangs.
         var observedAt: Duration?
         /// When each running job started.
-        var jobs: [BackupErrand.Kind: Duration] = [:]
+        var jobs: [BackgroundJob.Kind: Duration] = [:]
     }
 
     private let clusters = Mutex<[ClusterName: Cluster]>([:])
@@ -33,7 +33,7 @@ package final class Fleet: Sendable {
     /// A cluster that was not observed for this long loses its permits.
     private static let permitTimeout = Duration.seconds(300)
     /// Backups and drills read a whole database. Other kinds of job are not limited.
-    private static let jobLimits: [BackupErrand.Kind: Int] = [.upkeep: 2, .drilling: 1]
+    private static let jobLimits: [BackgroundJob.Kind: Int] = [.upkeep: 2, .drilling: 1]
     /// A job that takes longer may be hung on its store, and no longer counts toward the limit.
     private static let jobTimeout = Duration.seconds(3600)
 
@@ -69,7 +69,8 @@ package final class Fleet: Sendable {
                 Fleet.count(clusters, but: cluster, isBusy)
             }
             switch step {
-            case .retire(_, let departure) where departure.isFinal && departure.cause != .removed:
+            case .markForRemoval(_, let departure)
+            where departure.isFinal && departure.cause != .removed:
                 guard others(\.isReplacing) < FleetObservation.mostReplacing else {
                     return "member replacement in \(others(\.isReplacing)) other clusters to finish"
                 }
@@ -105,7 +106,7 @@ package final class Fleet: Sendable {
 
     /// Registers a backup job, or returns false if too many of its kind are running.
     package func begin(
-        _ job: BackupErrand.Kind,
+        _ job: BackgroundJob.Kind,
         of cluster: ClusterName,
         at now: Duration
     ) -> Bool {
@@ -118,7 +119,7 @@ package final class Fleet: Sendable {
         }
     }
 
-    package func end(_ job: BackupErrand.Kind, of cluster: ClusterName) {
+    package func end(_ job: BackgroundJob.Kind, of cluster: ClusterName) {
         clusters.withLock { $0[cluster]?.jobs[job] = nil }
     }
 

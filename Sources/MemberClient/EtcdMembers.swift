@@ -12,7 +12,7 @@ package final class EtcdMembers: Members {
     private let clients = Mutex<[String: EtcdClient]>([:])
     /// Of members that somebody else runs. At such a URL there may be anybody, who is not to learn
     /// the operator's password.
-    private let strangers = Mutex<[String: EtcdClient]>([:])
+    private let anonymousClients = Mutex<[String: EtcdClient]>([:])
     private let knocks: Knocks
     /// A defragmentation or compaction takes as long as the store is large.
     private static let longTimeout = TimeAmount.minutes(10)
@@ -56,9 +56,9 @@ package final class EtcdMembers: Members {
     }
 
     package func greet(_ urls: [String]) async -> [Probe] {
-        let gone = strangers.withLock { strangers in
-            let gone = strangers.filter { !urls.contains($0.key) }.values
-            strangers = strangers.filter { urls.contains($0.key) }
+        let gone = anonymousClients.withLock { clients in
+            let gone = clients.filter { !urls.contains($0.key) }.values
+            clients = clients.filter { urls.contains($0.key) }
             return gone
         }
         for client in gone { await client.close() }
@@ -135,9 +135,9 @@ package final class EtcdMembers: Members {
     package func hash(
         at revision: Int64,
         of url: String,
-        isStranger: Bool
+        isUnmanaged: Bool
     ) async throws(MemberError) -> HashComparison.Answer {
-        let client = isStranger ? anonymousClient(url) : client(url)
+        let client = isUnmanaged ? anonymousClient(url) : client(url)
         do throws(EtcdClientError) {
             return .init(try await client.hashKV(revision: revision, timeout: .minutes(1)))
         } catch {
@@ -228,9 +228,9 @@ package final class EtcdMembers: Members {
     }
 
     private func anonymousClient(_ url: String) -> EtcdClient {
-        strangers.withLock { strangers in
-            let client = strangers[url] ?? EtcdClient(endpoint: url, group: group)
-            strangers[url] = client
+        anonymousClients.withLock { clients in
+            let client = clients[url] ?? EtcdClient(endpoint: url, group: group)
+            clients[url] = client
             return client
         }
     }

@@ -38,7 +38,7 @@ struct MemberProbe {
     /// The status of an unmanaged member. The client has no user, so a rejection is expected.
     func unmanagedStatus() async -> Probe {
         var probe = await status()
-        if probe.verdict == .refusedMe, probe.memberID != nil {
+        if probe.verdict == .denied, probe.memberID != nil {
             probe.verdict = .serving
             probe.message = ""
         }
@@ -161,7 +161,7 @@ struct MemberProbe {
             "Unauthenticated", "PermissionDenied", "auth: ", "user name is empty",
             "authentication failed",
         ]
-        if refusals.contains(where: text.contains) { return .refusedMe }
+        if refusals.contains(where: text.contains) { return .denied }
         let leaderless = ["no leader", "leader changed", "request timed out"]
         if answered || leaderless.contains(where: text.contains) { return .noLeader }
         return .unreachable

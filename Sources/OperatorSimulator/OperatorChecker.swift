@@ -151,7 +151,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if plan.steps.contains(.beginRecovery) { checkConsent() }
         let defragments = plan.steps.contains { if case .defragment = $0 { true } else { false } }
         if defragments { saidBefore = world.run?.said ?? [] }
-        guard plan.steps.contains(.latch(.deleted)) else { return }
+        guard plan.steps.contains(.setDesiredState(.deleted)) else { return }
         mayBeDeleted = world.mayGo && world.absence >= .seconds(600)
         if !mayBeDeleted {
             report(

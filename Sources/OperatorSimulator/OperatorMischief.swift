@@ -237,7 +237,7 @@ final class OperatorMischief {
         }
         // Nobody goes on without those who may know more, if he knows of them.
         let visitors = world.visitors.count
-        let known = Set((world.record?.strangers ?? []).map(\.id))
+        let known = Set((world.record?.unmanagedVoters ?? []).map(\.id))
         guard
             world.visitors.allSatisfy({
                 $0.data == nil || known.contains(EtcdMemberID($0.id))

@@ -73,7 +73,7 @@ extension OperatorMistake {
             guard case .read(let record) = seen.record, record.desired == .up,
                 seen.missing != nil, !seen.spec.paused
             else { break }
-            return act([.latch(.deleted)])
+            return act([.setDesiredState(.deleted)])
         case .ignoresFailures:
             let plan = Planning.plan(seen)
             guard case .rollBack(let member, _)? = plan.steps.first,
@@ -82,13 +82,13 @@ extension OperatorMistake {
                     $0.name != member && record.isOutdated($0)
                 })
             else { return plan }
-            return act([.relaunch(member: other.name)])
+            return act([.update(member: other.name)])
         case .relaunchesTwo:
             let plan = Planning.plan(seen)
-            guard case .relaunch(let member)? = plan.steps.first,
+            guard case .update(let member)? = plan.steps.first,
                 let other = seen.members.first(where: { $0.name != member && $0.isRunning })
             else { return plan }
-            return act([.relaunch(member: member), .relaunch(member: other.name)])
+            return act([.update(member: member), .update(member: other.name)])
         case .leaps:
             // It takes its leap for the stage that is due.
             if case .read(var record) = seen.record,
@@ -111,7 +111,7 @@ extension OperatorMistake {
                 record.isOutdated(member) && seen.member(member.name)?.probe.isServing == true
             }
             guard let member else { break }
-            return act([.relaunch(member: member.name)])
+            return act([.update(member: member.name)])
         case .purgesAnything:
             guard let space = seen.space, let trash = space.trash.first else { break }
             return act([.purge(data: trash.path)])

@@ -157,7 +157,7 @@ package final class OperatorSimulation {
         // Somebody else's members may know most, and their owner has to help.
         case "QuorumLost":
             world.record?.isAdopting == true
-                || world.record?.strangers != nil && world.startedVisitors == 0
+                || world.record?.unmanagedVoters != nil && world.startedVisitors == 0
         // The survivor's end would be that of its database.
         case "DataVanished": !world.withoutDatabase.isEmpty
         // A bit turned where too few were left to say who is right.

@@ -13,10 +13,10 @@ struct SimulatedBackups: BackupWork {
     unowned let world: OperatorWorld
     let cluster: ClusterDirectory
 
-    func run(_ errand: BackupErrand) async throws(OperatorError) {
+    func run(_ job: BackgroundJob) async throws(OperatorError) {
         // No spec of this world names a store.
-        guard case .fetch(let restore) = errand else {
-            fatalError("backup job \(errand) is not simulated")
+        guard case .fetch(let restore) = job else {
+            fatalError("backup job \(job) is not simulated")
         }
         try await fetch(restore)
     }

@@ -159,7 +159,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
     func hash(
         at revision: Int64,
         of url: String,
-        isStranger: Bool
+        isUnmanaged: Bool
     ) async throws(MemberError) -> HashComparison.Answer {
         await world.delay()
         let replica = try voter(url)

@@ -5,7 +5,7 @@ package struct Plan: Hashable, Sendable {
     /// To be executed in order. At most one is disruptive.
     package var steps: [Step]
     /// Backup jobs that are due. They run in the background and disrupt no member.
-    package var jobs: [BackupErrand] = []
+    package var jobs: [BackgroundJob] = []
     /// No restore needs the fetched snapshot any more.
     package var dropsFetchedSnapshot = false
     package var reason: String

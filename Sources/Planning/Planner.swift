@@ -108,7 +108,7 @@ package struct Planner {
 extension ClusterView {
     /// Only starts and recovery run beside a long step: its member may not respond meanwhile.
     fileprivate func awaitLongStep() -> [Proposal] {
-        guard let step = seen.underWay else { return [] }
+        guard let step = seen.runningStep else { return [] }
         return [.wait(for: step.end, because: "a long-running step is in progress", .running)]
     }
 

@@ -91,7 +91,7 @@ import Testing
             Self.voter(&answers)
             answers.failures["Authenticate"] = rejection
         }
-        #expect(probe.verdict == .refusedMe)
+        #expect(probe.verdict == .denied)
         #expect(probe.memberID == "7")
         #expect(probe.revision == 5)
     }

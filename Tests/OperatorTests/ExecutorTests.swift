@@ -78,7 +78,7 @@ import Testing
 
     /// Every step that starts something on a member's data, moves it, reads it or writes into it.
     static let usingData: [Step] = [
-        .start(member: "orders-0", as: .existing), .withdrawLaunch(member: "orders-0"), .discard,
+        .start(member: "orders-0", as: .existing), .resetFailedStart(member: "orders-0"), .discard,
         .trash(member: "orders-0"), .putAside(member: "orders-1", from: "orders-0"),
         .putBack(member: "orders-1", from: "orders-0"), .chooseSurvivor(member: "orders-0"),
         .salvage, .retireOld,
@@ -90,7 +90,7 @@ import Testing
         try await desk.run(.start(member: "orders-0", as: .new))
         _ = try await desk.run(.stop(members: ["orders-0"]))
         try desk.recover(from: "orders-0")
-        if step == .withdrawLaunch(member: "orders-0") {
+        if step == .resetFailedStart(member: "orders-0") {
             try desk.disk.removeAll(desk.data + "/member/wal")
         }
         let lock = try desk.disk.lock(desk.data + "/member/lock")
@@ -180,7 +180,7 @@ import Testing
         var record: ClusterRecord?
         let cluster = EtcdCluster(metadata: Metadata(name: "orders"))
         let rebuilt = Sample.record(phase: .started)
-        _ = try await executor.run(.adoptRecord(rebuilt), &record, cluster, source: "a.yaml")
+        _ = try await executor.run(.rebuildRecord(rebuilt), &record, cluster, source: "a.yaml")
         let others = try ports.allocate(3, in: .init(), uid: "b")
         #expect(others[0].clientPort == 23_810)
     }

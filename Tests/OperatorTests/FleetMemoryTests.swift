@@ -103,7 +103,7 @@ import Testing
         let names = ["a", "b", "c"].map { ClusterName(name: $0) }
         // Nobody was being repaired when all three of them looked.
         for name in names { #expect(observe(fleet, name.name).replacing == 0) }
-        let step = Step.retire(
+        let step = Step.markForRemoval(
             member: "x",
             Departure(.dataLost, "", at: Timestamp(seconds: 0))
         )
@@ -113,7 +113,7 @@ import Testing
         _ = observe(fleet, "a")
         #expect(fleet.acquirePermit(for: step, of: names[2]) == nil)
         // That there shall be fewer members is no repair.
-        let fewer = Step.retire(
+        let fewer = Step.markForRemoval(
             member: "x",
             Departure(.scaledDown, "", at: Timestamp(seconds: 0))
         )
@@ -161,8 +161,8 @@ import Testing
     @Test func `few are backed up at one time, and one that hangs keeps nobody waiting for ever`() {
         let fleet = Controller.Fleet()
         let names = ["a", "b", "c", "d"].map { ClusterName(name: $0) }
-        func begin(_ errand: BackupErrand.Kind, _ seconds: Int) -> [Bool] {
-            names.map { fleet.begin(errand, of: $0, at: .seconds(seconds)) }
+        func begin(_ job: BackgroundJob.Kind, _ seconds: Int) -> [Bool] {
+            names.map { fleet.begin(job, of: $0, at: .seconds(seconds)) }
         }
         #expect(begin(.upkeep, 0) == [true, true, false, false])
         #expect(begin(.drilling, 0) == [true, false, false, false])

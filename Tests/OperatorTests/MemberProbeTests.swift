@@ -43,8 +43,8 @@ import Testing
     @Test(arguments: [
         (GRPCStatus(.unavailable, "etcdserver: request timed out"), Probe.Verdict.noLeader),
         (GRPCStatus(.unavailable, "etcdserver: no leader"), .noLeader),
-        (GRPCStatus(.unauthenticated, "etcdserver: invalid auth token"), .refusedMe),
-        (GRPCStatus(.invalidArgument, "etcdserver: user name is empty"), .refusedMe),
+        (GRPCStatus(.unauthenticated, "etcdserver: invalid auth token"), .denied),
+        (GRPCStatus(.invalidArgument, "etcdserver: user name is empty"), .denied),
         // It takes part in a quorum and says so.
         (GRPCStatus(.permissionDenied, "etcdserver: permission denied"), .serving),
     ])
@@ -61,7 +61,7 @@ import Testing
         let look = try await look {
             $0.failures["Status"] = GRPCStatus(.unauthenticated, "etcdserver: invalid auth token")
         }
-        #expect(look.probe.verdict == .refusedMe)
+        #expect(look.probe.verdict == .denied)
     }
 
     @Test func `who refuses the name that it has just accepted serves nobody`() async throws {
@@ -147,11 +147,11 @@ import Testing
         }
         try await AnsweringMember.with(change) { member in
             let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton)
-            let answer = try await members.hash(at: 5, of: member.url, isStranger: false)
+            let answer = try await members.hash(at: 5, of: member.url, isUnmanaged: false)
             #expect(answer == HashComparison.Answer(hash: 77, compactRevision: 5))
             // The newest is another one.
             let error = await #expect(throws: MemberError.self) {
-                try await members.hash(at: 4, of: member.url, isStranger: false)
+                try await members.hash(at: 4, of: member.url, isUnmanaged: false)
             }
             #expect(error?.kind == .alreadyDone)
             await members.close()

@@ -34,7 +34,7 @@ extension MemberStepTests {
                 }
             )
             if let id {
-                record.enlist(in: .init(address: "127.0.0.1", block: 3_994, number: 3))
+                record.allocateMember(in: .init(address: "127.0.0.1", block: 3_994, number: 3))
                 record.update("orders-3") { $0.id = id }
                 if let id {
                     list.entries.append(

@@ -36,7 +36,7 @@ import Testing
         #expect(desk.members.asked.count == 1)
         // The next pass reads the list, and so knows the member.
         let next = plan(desk.seen())
-        #expect(next.steps == [.adoptLearner(member: "orders-3", id: "f9")])
+        #expect(next.steps == [.recordLearner(member: "orders-3", id: "f9")])
         try await desk.run(next.steps[0])
         #expect(try desk.directory.record()?.member("orders-3")?.id == "f9")
     }
@@ -49,7 +49,7 @@ import Testing
         // What is not on disk is not in memory either.
         #expect(desk.known.member("orders-3")?.id == nil)
         desk.disk.setCapacity(.max)
-        #expect(plan(desk.seen()).steps == [.adoptLearner(member: "orders-3", id: "f9")])
+        #expect(plan(desk.seen()).steps == [.recordLearner(member: "orders-3", id: "f9")])
         #expect(desk.members.asked.count == 1)
     }
 
@@ -92,10 +92,10 @@ import Testing
         }
         var slots: [Int] = []
         for ordinal in 3..<12 {
-            try await desk.run(.enlist)
+            try await desk.run(.allocateMember)
             slots.append(try #require(desk.known.member("orders-\(ordinal)")).slot.number)
             let departure = Departure(.unhealthy, "", at: Timestamp(seconds: 0))
-            try await desk.run(.retire(member: "orders-\(ordinal)", departure))
+            try await desk.run(.markForRemoval(member: "orders-\(ordinal)", departure))
             try await desk.run(.trash(member: "orders-\(ordinal)"))
         }
         // Those of the three that stay are passed over. Who lags behind would take a newcomer
@@ -175,8 +175,8 @@ import Testing
     @Test func `a learner that was to leave goes on as a learner`() async throws {
         let desk = try Desk(joining: "f3")
         let departure = Departure(.scaledDown, "", at: Timestamp(seconds: 0))
-        try await desk.run(.retire(member: "orders-3", departure))
-        try await desk.run(.recall(member: "orders-3"))
+        try await desk.run(.markForRemoval(member: "orders-3", departure))
+        try await desk.run(.cancelRemoval(member: "orders-3"))
         #expect(try desk.directory.record()?.member("orders-3")?.departure == nil)
         #expect(try desk.directory.record()?.member("orders-3")?.isVoter == false)
     }
@@ -184,12 +184,12 @@ import Testing
     @Test func `that a member is off the list is on disk when the step is done`() async throws {
         let desk = try Desk()
         let departure = Departure(.scaledDown, "", at: Timestamp(seconds: 0))
-        try await desk.run(.retire(member: "orders-2", departure))
+        try await desk.run(.markForRemoval(member: "orders-2", departure))
         try await desk.run(.remove(id: desk.id(2)))
         #expect(try desk.directory.record()?.member("orders-2")?.departure?.unlistedAt != nil)
         // And also when another had removed it, or the answer to that was lost.
         let other = try Desk()
-        try await other.run(.retire(member: "orders-2", departure))
+        try await other.run(.markForRemoval(member: "orders-2", departure))
         other.members.loseAnswers(to: "remove")
         _ = await other.fails(.remove(id: other.id(2)))
         #expect(try other.directory.record()?.member("orders-2")?.departure?.unlistedAt == nil)
@@ -256,23 +256,23 @@ import Testing
         #expect(error.contains("the outcome of the request is unknown"))
         #expect(try await desk.run(.promote(member: "orders-3")) == .unchanged)
         #expect(desk.members.asked == ["promote f3"])
-        #expect(plan(desk.seen()).steps.contains(.admit(member: "orders-3")) == false)
+        #expect(plan(desk.seen()).steps.contains(.recordVoter(member: "orders-3")) == false)
         var running = desk.seen()
         running.members[3].process = .running(processID: 9, since: .zero)
         running.members[3].directory = .intact
-        #expect(plan(running).steps == [.admit(member: "orders-3")])
+        #expect(plan(running).steps == [.recordVoter(member: "orders-3")])
     }
 
     @Test func `a vote counts when a quorum has written down that it was given`() async throws {
         let desk = try Desk(joining: "f3")
-        let admit = Step.admit(member: "orders-3")
-        #expect(await desk.fails(admit).contains("the membership of orders-3 changed"))
+        let recordVoter = Step.recordVoter(member: "orders-3")
+        #expect(await desk.fails(recordVoter).contains("the membership of orders-3 changed"))
         try await desk.run(.promote(member: "orders-3"))
         desk.members.loseAnswers(to: "settle")
-        #expect(await desk.fails(admit).contains("the outcome of the request is unknown"))
+        #expect(await desk.fails(recordVoter).contains("the outcome of the request is unknown"))
         #expect(try desk.directory.record()?.member("orders-3")?.isVoter == false)
         desk.members.change { $0.failures = [:] }
-        #expect(try await desk.run(admit) == .found(.admitted))
+        #expect(try await desk.run(recordVoter) == .found(.admitted))
         #expect(try desk.directory.record()?.member("orders-3")?.isVoter == true)
     }
 

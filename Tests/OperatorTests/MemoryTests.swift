@@ -93,24 +93,24 @@ import Testing
         #expect(told(serving).failingSince == nil && told(serving).unservedSince == nil)
     }
 
-    @Test func `a restart is in vain until the member serves again`() {
+    @Test func `a restart counts as failed until the member serves again`() {
         var memory = MemberHistory()
         memory.update(member(.serving), at: .seconds(1))
         memory.recordRestart()
         memory.recordExit(exited(.stopped, at: .seconds(2)))
-        #expect(told(memory).vainRestarts == 1)
+        #expect(told(memory).failedRestarts == 1)
         // It is told to end until it does: that is one restart.
         for _ in 0..<3 { memory.recordRestart() }
-        #expect(told(memory).vainRestarts == 1)
+        #expect(told(memory).failedRestarts == 1)
         memory.recordExit(exited(.stopped, at: .seconds(3)))
-        #expect(told(memory).vainRestarts == 2)
+        #expect(told(memory).failedRestarts == 2)
         memory.update(member(.serving), at: .seconds(3))
-        #expect(!told(memory).wasRestartedInVain)
+        #expect(!told(memory).hasFailedRestart)
         // An end that nobody asked for is no restart, nor is one for another reason.
         memory.recordExit(exited(.signal(9), at: .seconds(4)))
-        #expect(!told(memory).wasRestartedInVain)
+        #expect(!told(memory).hasFailedRestart)
         memory.recordExit(exited(.stopped, at: .seconds(5)))
-        #expect(!told(memory).wasRestartedInVain)
+        #expect(!told(memory).hasFailedRestart)
     }
 
     @Test func `who was stopped is on its way back until it serves, whatever its starts come to`() {
@@ -211,11 +211,11 @@ import Testing
         let away2 = memory.detectGap(until: .seconds(130))
         #expect(!away2)
         #expect(told(memory, seen).quorumLostSince == .seconds(10))
-        #expect(told(memory, seen).strangers == ["f9": .seconds(10)])
+        #expect(told(memory, seen).unmanagedSince == ["f9": .seconds(10)])
         let away3 = memory.detectGap(until: .seconds(251))
         #expect(away3)
         #expect(told(memory, seen).quorumLostSince == .seconds(251))
-        #expect(told(memory, seen).strangers == ["f9": .seconds(251)])
+        #expect(told(memory, seen).unmanagedSince == ["f9": .seconds(251)])
         let away4 = memory.detectGap(until: .seconds(252))
         #expect(!away4)
     }
@@ -255,7 +255,7 @@ import Testing
         member.recordRestart()
         member.recordExit(exited(.stopped, at: .seconds(2)))
         member.resetTimers(at: .seconds(3))
-        #expect(!told(member).wasRestartedInVain)
+        #expect(!told(member).hasFailedRestart)
     }
 
     @Test func `a clock that was set is told from one that goes`() {
@@ -304,11 +304,11 @@ import Testing
     func `a database is written anew if much of it is free, and a good part of it`(
         size: Int64,
         used: Int64,
-        pays: Bool
+        isWorthwhile: Bool
     ) {
         var probe = Probe(.serving)
         (probe.dbSize, probe.dbSizeInUse) = (size << 20, used << 20)
-        #expect(ClusterSpec.Defragment().pays(probe) == pays)
+        #expect(ClusterSpec.Defragment().isWorthwhile(for: probe) == isWorthwhile)
     }
 
     @Test func `a schedule is due once for each of its times`() {
@@ -373,13 +373,13 @@ import Testing
         silent.alarms = []
         for index in 0..<3 { silent.members[index].probe = Probe(.unreachable) }
         memory.update(silent, record)
-        #expect(told(memory, seen).spaceWork.compaction?.at == .seconds(11))
-        #expect(told(memory, seen).spaceWork.defragmented == ["orders-1"])
+        #expect(told(memory, seen).quotaRemediation.compaction?.at == .seconds(11))
+        #expect(told(memory, seen).quotaRemediation.defragmented == ["orders-1"])
         seen.alarms = []
         memory.update(seen, record)
-        #expect(told(memory, seen).spaceWork == SpaceWork())
+        #expect(told(memory, seen).quotaRemediation == QuotaRemediation())
         memory.record(.compacted, at: .seconds(13))
         memory.record(.disarmed, at: .seconds(14))
-        #expect(told(memory, seen).spaceWork == SpaceWork())
+        #expect(told(memory, seen).quotaRemediation == QuotaRemediation())
     }
 }

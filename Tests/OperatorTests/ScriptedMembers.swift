@@ -102,7 +102,7 @@ final class ScriptedMembers: Members {
         try perform("move", "\(leader) \(id)")
     }
 
-    func hash(at revision: Int64, of url: String, isStranger: Bool) async throws(MemberError)
+    func hash(at revision: Int64, of url: String, isUnmanaged: Bool) async throws(MemberError)
         -> HashComparison.Answer
     {
         try perform("hash", "\(url) \(revision)")

@@ -37,7 +37,7 @@ struct SilentMembers: Members {
     func hash(
         at revision: Int64,
         of url: String,
-        isStranger: Bool
+        isUnmanaged: Bool
     ) async throws(MemberError) -> HashComparison.Answer {
         throw Self.silence
     }

@@ -4,7 +4,7 @@ import Testing
 
 /// Members that somebody else has started are changed for ours, as in any surge.
 @Suite struct AdoptionTests {
-    private func adopted(_ count: Int, wanted: Int) -> Rehearsal {
+    private func adopted(_ count: Int, wanted: Int) -> DryRun {
         var cluster = EtcdCluster(metadata: Metadata(name: "orders"))
         cluster.spec.replicas = wanted
         cluster.spec.adopt = "http://127.0.0.1:2379"
@@ -27,7 +27,7 @@ import Testing
             )
         }
         record.adopt(list, at: addresses)
-        return Rehearsal(of: record, at: Timestamp(seconds: 1_800_000_000))
+        return DryRun(of: record, at: Timestamp(seconds: 1_800_000_000))
     }
 
     @Test(arguments: [(3, 3), (1, 3), (1, 1), (5, 3), (3, 5)])
@@ -83,7 +83,7 @@ import Testing
             vanishedTogether: 1
         )
         #expect(plan(cluster.seen).notes.contains { $0.reason == .deletionHeld })
-        #expect(!plan(cluster.seen).steps.contains(.latch(.deleted)))
+        #expect(!plan(cluster.seen).steps.contains(.setDesiredState(.deleted)))
     }
 
     @Test func `one of theirs that does not answer is left to its owner`() {

@@ -44,7 +44,7 @@ import Testing
         var seen = Orders.fresh()
         seen.leftovers = ["members/orders-0 exists"]
         seen.rebuilt = Orders.record(.bootstrapped)
-        #expect(plan(seen).steps == [.adoptRecord(Orders.record(.bootstrapped))])
+        #expect(plan(seen).steps == [.rebuildRecord(Orders.record(.bootstrapped))])
     }
 
     @Test func `a rebuilt record gives nobody the name of a member in the trash`() {
@@ -79,7 +79,7 @@ import Testing
     @Test func `rule 11: a start that was seen to fail before it wrote anything is withdrawn`() {
         let seen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
             .ended(1, .portInUse("listen tcp: address already in use"), served: false)
-        #expect(plan(seen).steps == [.withdrawLaunch(member: "orders-1")])
+        #expect(plan(seen).steps == [.resetFailedStart(member: "orders-1")])
         let again = seen.with { $0.members[1].launched = false }
         #expect(plan(again).steps == [.start(member: "orders-1", as: .new)])
         // What served, or had a log, or was stopped on purpose, has not failed to start.

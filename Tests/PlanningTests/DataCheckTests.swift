@@ -37,7 +37,7 @@ import Testing
 
     @Test func `no copy is promoted while a voter with different data awaits replacement`() {
         var seen = Orders.voters(3, learner: true).with { record in
-            record.enlist(in: Orders.slot(9))
+            record.allocateMember(in: Orders.slot(9))
             record.update("orders-4") { member in
                 member.isVoter = true
                 member.departure = Departure(.dataLost, "", at: Orders.now.wall)

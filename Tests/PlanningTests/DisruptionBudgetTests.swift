@@ -9,7 +9,7 @@ import Testing
     private static let disruptions: [Step] = [
         .stop(members: ["orders-1"]), .discard, .restart(member: "orders-1"),
         .moveLeader(to: "orders-1"), .remove(id: Orders.healthy().known.members[1].id ?? ""),
-        .trash(member: "orders-1"), .defragment(member: "orders-1"), .relaunch(member: "orders-1"),
+        .trash(member: "orders-1"), .defragment(member: "orders-1"), .update(member: "orders-1"),
         .rollBack(member: "orders-1", why: "test"),
     ]
 

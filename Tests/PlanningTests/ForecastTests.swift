@@ -5,7 +5,7 @@ import Testing
 /// What is said of an edit before it is made.
 @Suite struct ForecastTests {
     private func forecast(
-        _ record: ClusterRecord = Rehearsal().record,
+        _ record: ClusterRecord = DryRun().record,
         _ status: ClusterStatus? = nil,
         problems: [SpecProblem] = [],
         _ change: (inout ClusterSpec) -> Void
@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test func `it is what the operator does then, in the same order`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         let foreseen = forecast(cluster.record) { $0.settings.snapshotCount = 77 }
         cluster.edit { $0.settings.snapshotCount = 77 }
         #expect(foreseen.acts.map(\.step.description) == cluster.settle())
@@ -35,7 +35,7 @@ import Testing
     @Test func `it shows changed endpoints and outages`() {
         let restart = forecast { $0.restartedAt = "now" }
         #expect(restart.newEndpoints == nil && !restart.interruptsService)
-        let single = Rehearsal(replicas: 1).record
+        let single = DryRun(replicas: 1).record
         let alone = forecast(single) { $0.restartedAt = "now" }
         #expect(alone.newEndpoints == nil && alone.interruptsService)
         let moved = forecast(single) { $0.network.basePort = 30_000 }
@@ -46,9 +46,9 @@ import Testing
     @Test func `the leader is the last, whoever leads`() {
         var status = ClusterStatus()
         status.leader = "orders-2"
-        let stopped = forecast(Rehearsal().record, status) { $0.settings.snapshotCount = 77 }.acts
+        let stopped = forecast(DryRun().record, status) { $0.settings.snapshotCount = 77 }.acts
             .compactMap { act in
-                if case .relaunch(let member) = act.step { member } else { nil }
+                if case .update(let member) = act.step { member } else { nil }
             }
         #expect(stopped == ["orders-1", "orders-0", "orders-2"])
     }
@@ -65,13 +65,13 @@ import Testing
         let problem = SpecProblem(severity: .error, path: "spec.x", message: "no", mark: nil)
         let refused = forecast(problems: [problem]) { $0.replicas = 5 }
         #expect(refused.acts.isEmpty && refused.problems == [problem])
-        var young = Rehearsal().record
+        var young = DryRun().record
         young.phase = .started
         #expect(
             forecast(young) { $0.replicas = 5 }.reservation?.contains("not bootstrapped yet")
                 == true
         )
-        var down = Rehearsal().record
+        var down = DryRun().record
         down.want(.down)
         let later = forecast(down) { $0.replicas = 5 }
         #expect(
@@ -92,7 +92,7 @@ import Testing
     }
 
     @Test func `every flag that is not as declared is shown with the member that has it`() {
-        var record = Rehearsal().record
+        var record = DryRun().record
         #expect(Discrepancy.all(in: record, nil, declared: record.accepted, mistake: nil).isEmpty)
         var declared = record.accepted
         declared.spec.storage.quota = Quantity(bytes: 1 << 30)

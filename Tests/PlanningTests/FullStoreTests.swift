@@ -8,15 +8,15 @@ import Testing
     func `a full store is compacted, defragmented, the leader last, and the alarm taken back`() {
         var seen = Orders.full()
         #expect(plan(seen).steps == [.compact])
-        seen.spaceWork.compaction = .init(revision: 5, at: Orders.now.monotonic)
+        seen.quotaRemediation.compaction = .init(revision: 5, at: Orders.now.monotonic)
         #expect(plan(seen).steps == [.defragment(member: "orders-1")])
-        seen.spaceWork.defragmented = ["orders-1", "orders-2"]
+        seen.quotaRemediation.defragmented = ["orders-1", "orders-2"]
         #expect(plan(seen).steps == [.moveLeader(to: "orders-1")])
         let led = seen.members.indices.reduce(seen) { all, index in
             all.with(index) { $0.probe.leaderID = seen.known.members[2].id }
         }
         #expect(plan(led).steps == [.defragment(member: "orders-0")])
-        seen.spaceWork.defragmented.insert("orders-0")
+        seen.quotaRemediation.defragmented.insert("orders-0")
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.map(\.reason).contains(.noSpace))
         for index in 0..<3 { seen = seen.with(index) { $0.probe.dbSize = 899 } }
@@ -26,19 +26,19 @@ import Testing
     @Test func `a full store from which keys were deleted is compacted and defragmented again`() {
         var seen = Orders.full()
         let long = seen.now.monotonic - .seconds(30)
-        seen.spaceWork.compaction = .init(revision: 5, at: long)
-        seen.spaceWork.defragmented = ["orders-0", "orders-1", "orders-2"]
+        seen.quotaRemediation.compaction = .init(revision: 5, at: long)
+        seen.quotaRemediation.defragmented = ["orders-0", "orders-1", "orders-2"]
         #expect(plan(seen).steps.isEmpty)
         for index in 0..<3 { seen = seen.with(index) { $0.probe.revision = 6 } }
         #expect(plan(seen).steps == [.compact])
         // Not again and again while somebody deletes one key after the other.
-        seen.spaceWork.compaction?.at = long + .seconds(1)
+        seen.quotaRemediation.compaction?.at = long + .seconds(1)
         #expect(plan(seen).steps.isEmpty)
     }
 
     @Test func `who uses most of its quota is not defragmented in vain`() {
         var seen = Orders.full()
-        seen.spaceWork.compaction = .init(revision: 5, at: seen.now.monotonic)
+        seen.quotaRemediation.compaction = .init(revision: 5, at: seen.now.monotonic)
         for index in 0..<3 { seen = seen.with(index) { $0.probe.dbSizeInUse = 900 } }
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.map(\.reason).contains(.noSpace))
@@ -48,7 +48,7 @@ import Testing
 
     @Test func `etcd tells too late what it uses, so it is defragmented after every compaction`() {
         var seen = Orders.full()
-        seen.spaceWork.compaction = .init(revision: 5, at: seen.now.monotonic)
+        seen.quotaRemediation.compaction = .init(revision: 5, at: seen.now.monotonic)
         for index in 0..<3 { seen = seen.with(index) { $0.probe.dbSizeInUse = 900 } }
         var record = seen.known
         record.applied.spec.engine = .etcd(version: nil, binary: "/usr/bin/etcd")
@@ -58,14 +58,14 @@ import Testing
 
     @Test func `rule 9: whose disk has no room for what it uses keeps no other from giving back`() {
         var seen = Orders.full()
-        seen.spaceWork.compaction = .init(revision: 5, at: seen.now.monotonic)
+        seen.quotaRemediation.compaction = .init(revision: 5, at: seen.now.monotonic)
         for index in 0..<3 { seen = seen.with(index) { $0.probe.dbSizeInUse = 500 } }
         func disk(_ member: String, _ free: Int64) -> DiskSpace {
             DiskSpace(free: (256 << 20) + free, folder: "/\(member)", members: [member])
         }
         seen.disks = [disk("orders-1", 499), disk("orders-2", 500)]
         #expect(plan(seen).steps == [.defragment(member: "orders-2")])
-        seen.spaceWork.defragmented = ["orders-0", "orders-2"]
+        seen.quotaRemediation.defragmented = ["orders-0", "orders-2"]
         let told = plan(seen).notes.last { $0.reason == .diskPressure }?.message
         #expect(
             plan(seen).steps.isEmpty && told?.contains("not enough free space in /orders-1") == true
@@ -74,8 +74,8 @@ import Testing
 
     @Test func `the quota that counts is the one with which the members run`() {
         var seen = Orders.full()
-        seen.spaceWork.compaction = .init(revision: 5, at: seen.now.monotonic)
-        seen.spaceWork.defragmented = ["orders-0", "orders-1", "orders-2"]
+        seen.quotaRemediation.compaction = .init(revision: 5, at: seen.now.monotonic)
+        seen.quotaRemediation.defragmented = ["orders-0", "orders-1", "orders-2"]
         seen.spec.storage.quota = Quantity(bytes: 9000)
         let told = plan(seen).notes.last { $0.reason == .noSpace }?.message
         #expect(told?.contains("delete keys until the database is below 90% of 1k") == true)
@@ -83,7 +83,7 @@ import Testing
 
     @Test func `rule 18: a full store is not defragmented when that would take the quorum`() {
         var seen = Orders.full().hanging(2, for: .seconds(5))
-        seen.spaceWork.compaction = .init(revision: 5, at: seen.now.monotonic)
+        seen.quotaRemediation.compaction = .init(revision: 5, at: seen.now.monotonic)
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.map(\.reason).contains(.noSpace))
         let five = Orders.voters(5)

@@ -14,7 +14,7 @@ import Testing
         #expect(!plan(seen).steps.contains(.restart(member: "orders-2")))
         #expect(plan(seen).notes.contains { $0.reason == .processStuck })
         seen.spec.replicas = 4
-        #expect(plan(seen).steps == [.enlist])
+        #expect(plan(seen).steps == [.allocateMember])
     }
 
     @Test func `who is off the list and cannot be killed keeps nobody from taking its place`() {
@@ -27,7 +27,7 @@ import Testing
         seen.memberList?.entries.removeLast()
         #expect(plan(seen).steps == [.start(member: "orders-1", as: .existing)])
         seen.members[1] = Orders.healthy().members[1]
-        #expect(plan(seen).steps == [.enlist])
+        #expect(plan(seen).steps == [.allocateMember])
     }
 
     @Test func `down stops whoever can be stopped, and tells of the others`() {
@@ -100,7 +100,7 @@ import Testing
         for (restarts, seconds) in [(1, 300), (2, 600), (3, 1200)] {
             for (early, steps) in [(1, []), (0, [Step.restart(member: "orders-0")])] {
                 let again = alone.with(0) {
-                    $0.vainRestarts = restarts
+                    $0.failedRestarts = restarts
                     $0.silentSince = alone.now.monotonic - .seconds(seconds - early)
                 }
                 #expect(plan(again).steps == steps)
@@ -209,14 +209,14 @@ import Testing
         var seen = Orders.healthy().hanging(1, for: .seconds(999), restarted: true)
         seen.fleet.suspicion = "9 of 12 members ceased to answer at one time"
         #expect(plan(seen).steps.isEmpty)
-        seen = seen.with(1) { $0.vainRestarts = 0 }
+        seen = seen.with(1) { $0.failedRestarts = 0 }
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.last?.reason == .observerSuspect)
     }
 
     @Test func `rule 16: a member that refuses the operator is no dead one`() {
         let seen = Orders.healthy().hanging(1, for: .seconds(999), restarted: true)
-            .with(1) { $0.probe = Probe(.refusedMe) }
+            .with(1) { $0.probe = Probe(.denied) }
         #expect(plan(seen).steps.isEmpty)
     }
 }

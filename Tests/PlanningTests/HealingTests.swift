@@ -34,7 +34,7 @@ import Testing
     @Test func `who was removed by hand leaves, though its disk is dead`() {
         var seen = Orders.healthy().ended(1).with(1) { $0.directory = .unknown("not mounted") }
         seen.memberList?.entries.remove(at: 1)
-        guard case .retire("orders-1", let departure)? = plan(seen).steps.first else {
+        guard case .markForRemoval("orders-1", let departure)? = plan(seen).steps.first else {
             Issue.record("\(plan(seen))")
             return
         }
@@ -46,7 +46,7 @@ import Testing
     @Test func `a wiped member is given up, removed, put aside and followed by another`() {
         // Every line is the plan of what the line before has led to.
         var seen = Orders.healthy().lost(1)
-        #expect(plan(seen).steps == [.retire(member: "orders-1", cause(seen, 1))])
+        #expect(plan(seen).steps == [.markForRemoval(member: "orders-1", cause(seen, 1))])
         seen = seen.with { $0.update("orders-1") { $0.departure = cause(seen, 1) } }
         let id = seen.known.members[1].id ?? ""
         #expect(plan(seen).steps == [.remove(id: id)])
@@ -54,8 +54,8 @@ import Testing
         #expect(plan(seen).steps == [.trash(member: "orders-1")])
         seen = seen.with { $0.forget("orders-1") }
         seen.members.remove(at: 1)
-        #expect(plan(seen).steps == [.enlist])
-        seen = seen.with { $0.enlist(in: Orders.slot(1, block: 3_998)) }
+        #expect(plan(seen).steps == [.allocateMember])
+        seen = seen.with { $0.allocateMember(in: Orders.slot(1, block: 3_998)) }
         seen.members.append(MemberObservation(name: "orders-3", directory: .gone))
         #expect(plan(seen.verified).steps == [.addLearner(member: "orders-3")])
         // The answer got lost: the cluster lists it and the record does not know its id.
@@ -63,7 +63,7 @@ import Testing
         seen.memberList?.entries.append(
             .init(id: "f3", name: "", isLearner: true, peerURLs: [url])
         )
-        #expect(plan(seen).steps == [.adoptLearner(member: "orders-3", id: "f3")])
+        #expect(plan(seen).steps == [.recordLearner(member: "orders-3", id: "f3")])
         seen = seen.with { $0.update("orders-3") { $0.id = "f3" } }
         #expect(plan(seen).steps == [.start(member: "orders-3", as: .existing)])
         seen = seen.with { $0.update("orders-3") { $0.launched = true } }
@@ -81,7 +81,7 @@ import Testing
         seen = seen.with(2) { $0.servingSince = .seconds(997) }
         #expect(plan(seen.verified).steps == [.promote(member: "orders-3")])
         seen.memberList?.entries[2].isLearner = false
-        #expect(plan(seen).steps == [.admit(member: "orders-3")])
+        #expect(plan(seen).steps == [.recordVoter(member: "orders-3")])
         seen = seen.with { $0.update("orders-3") { $0.isVoter = true } }
         seen.comparedAt = .zero
         #expect(plan(seen).steps == [.compareHashes])
@@ -115,7 +115,7 @@ import Testing
     @Test func `rule 15: one replacement an hour`() {
         func lost(after cause: Departure.Cause) -> Observation {
             Orders.healthy().lost(1).with { record in
-                record.enlist(in: Orders.slot(7, block: 3_986))
+                record.allocateMember(in: Orders.slot(7, block: 3_986))
                 record.update("orders-3") { member in
                     member.isVoter = true
                     member.departure = Departure(
@@ -142,7 +142,7 @@ import Testing
     /// Else it counts as a voter that has its data until then, also where a majority is lost.
     @Test func `who was removed by hand is written off at once, however many were replaced`() {
         var seen = Orders.healthy().with { record in
-            record.enlist(in: Orders.slot(7, block: 3_986))
+            record.allocateMember(in: Orders.slot(7, block: 3_986))
             record.update("orders-3") { member in
                 member.isVoter = true
                 member.departure = Departure(.dataLost, "", at: t)
@@ -221,12 +221,12 @@ import Testing
             return copy
         }
         #expect(
-            plan(listing("", learner: true)).steps == [.adoptLearner(member: "orders-3", id: "f9")]
+            plan(listing("", learner: true)).steps == [.recordLearner(member: "orders-3", id: "f9")]
         )
         #expect(plan(listing("old", learner: true)).steps == [.remove(id: "f9")])
         #expect(plan(listing("", learner: false)).steps == [.remove(id: "f9")])
         seen = seen.with { record in
-            record.enlist(in: Orders.slot(8, block: 4_984))
+            record.allocateMember(in: Orders.slot(8, block: 4_984))
             record.update("orders-4") { member in
                 member.id = "f9"
                 member.departure = Departure(.dataLost, "", at: t)
@@ -239,9 +239,9 @@ import Testing
     @Test func `rule 6: a listed member that never came is removed after replaceAfter`() {
         var seen = Orders.healthy()
         seen.memberList?.entries.append(.init(id: "f9", name: "", isLearner: true))
-        seen.strangers = ["f9": seen.now.monotonic - .seconds(299)]
+        seen.unmanagedSince = ["f9": seen.now.monotonic - .seconds(299)]
         #expect(plan(seen).steps.isEmpty)
-        seen.strangers = ["f9": seen.now.monotonic - .seconds(300)]
+        seen.unmanagedSince = ["f9": seen.now.monotonic - .seconds(300)]
         #expect(plan(seen).steps == [.remove(id: "f9")])
         seen.memberList?.entries[3].name = "somebody"
         #expect(plan(seen).steps.isEmpty)
@@ -314,13 +314,13 @@ import Testing
         #expect(plan(again.verified).steps == vote)
     }
 
-    @Test func `rule 6: a member of our own that came to be listed is no stranger`() {
+    @Test func `rule 6: a listed learner that the operator added is not unmanaged`() {
         // The answer was lost, and then the cluster was paused for long.
         var seen = Orders.joining()
         seen.spec.replicas = 4
         seen.memberList?.entries[3].name = ""
-        seen.strangers = ["f3": .zero]
-        #expect(plan(seen).steps == [.adoptLearner(member: "orders-3", id: "f3")])
+        seen.unmanagedSince = ["f3": .zero]
+        #expect(plan(seen).steps == [.recordLearner(member: "orders-3", id: "f3")])
     }
 
     @Test func `who answers for another cluster has no say in who leads`() {
@@ -432,7 +432,7 @@ import Testing
         let seen = Orders.healthy().with { record in
             record.update("orders-2") { $0.departure = Departure(.scaledDown, "", at: t) }
         }
-        #expect(plan(seen).steps == [.recall(member: "orders-2")])
+        #expect(plan(seen).steps == [.cancelRemoval(member: "orders-2")])
         var gone = seen
         gone.memberList?.entries.removeLast()
         #expect(plan(gone).steps == [.stop(members: ["orders-2"])])
@@ -444,7 +444,7 @@ import Testing
             seen.spec.replicas = wanted
             let plan = plan(seen)
             #expect(plan.steps.count == 1, "\(count) to \(wanted)")
-            #expect(plan.steps.first == .enlist || count > wanted)
+            #expect(plan.steps.first == .allocateMember || count > wanted)
             #expect(plan.notes.map(\.reason) == [.scaling])
         }
     }
@@ -459,13 +459,13 @@ import Testing
         seen.members[1].probe.leaderID = seen.known.members[0].id
         #expect(plan(seen).steps == [.remove(id: seen.known.members[2].id ?? "")])
         let lost = seen.lost(1)
-        #expect(plan(lost).steps == [.recall(member: "orders-2")])
+        #expect(plan(lost).steps == [.cancelRemoval(member: "orders-2")])
         let recalled = lost.with { $0.update("orders-2") { $0.departure = nil } }
         #expect(plan(recalled).steps.map(\.description) == ["mark orders-1 for removal"])
         // One that is only away for a moment is waited for.
         #expect(plan(seen.hanging(1, for: .seconds(1))).steps.isEmpty)
         let hanging = seen.hanging(1, for: .seconds(99), restarted: true)
-        #expect(plan(hanging).steps == [.recall(member: "orders-2")])
+        #expect(plan(hanging).steps == [.cancelRemoval(member: "orders-2")])
     }
 
     @Test func `rule 15: not more than three members that join are given up in an hour`() {
@@ -474,7 +474,7 @@ import Testing
             seen.spec.replicas = 4
             return seen.with { record in
                 for number in 0..<count {
-                    record.enlist(in: Orders.slot(number, block: 4000))
+                    record.allocateMember(in: Orders.slot(number, block: 4000))
                     let name = "orders-\(record.nextOrdinal - 1)"
                     record.update(name) { $0.departure = Departure(.dataDamaged, "", at: t) }
                     record.forget(name)

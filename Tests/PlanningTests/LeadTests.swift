@@ -102,7 +102,7 @@ import Testing
         // One more member.
         var few = Orders.healthy()
         few.spec.replicas = 5
-        #expect(plan(short(few, free: 256)).steps == [.enlist])
+        #expect(plan(short(few, free: 256)).steps == [.allocateMember])
         #expect(plan(short(few)).steps.isEmpty)
         #expect(plan(short(few)).notes.map(\.reason).contains(.diskPressure))
         // Fewer need no room.
@@ -117,7 +117,7 @@ import Testing
         full.alarms = [Alarm(.noSpace, memberID: full.known.members[1].id ?? "")]
         // History takes no room to drop.
         #expect(plan(short(full)).steps == [.compact])
-        full.spaceWork.compaction = .init(revision: 5, at: full.now.monotonic)
+        full.quotaRemediation.compaction = .init(revision: 5, at: full.now.monotonic)
         #expect(plan(short(full)).steps.isEmpty)
         // A comparison copies nothing.
         var old = Orders.healthy()
@@ -160,7 +160,7 @@ import Testing
         _ hashes: [UInt32] = [7, 7, 7]
     ) -> Observation {
         var seen = short(Orders.healthy()).with { record in
-            record.enlist(in: Orders.slot(9, block: 3_982))
+            record.allocateMember(in: Orders.slot(9, block: 3_982))
             record.update("orders-3") { member in
                 member.departure = Departure(cause, "", at: Orders.now.wall)
             }
@@ -215,7 +215,7 @@ import Testing
             return plan(few).steps
         }
         #expect(grow(home: 1000, apart: 255).isEmpty)
-        #expect(grow(home: 255, apart: 1000) == [.enlist])
+        #expect(grow(home: 255, apart: 1000) == [.allocateMember])
     }
 
     private func advice(_ seen: Observation) -> String {

@@ -109,7 +109,7 @@ enum Orders {
     static func voters(_ count: Int, learner: Bool = false) -> Observation {
         var record = record(.bootstrapped)
         for number in 3..<max(3, count + (learner ? 1 : 0)) {
-            record.enlist(in: slot(number))
+            record.allocateMember(in: slot(number))
         }
         while record.members.count > count + (learner ? 1 : 0) {
             record.update("orders-\(record.members.count - 1)") {
@@ -191,7 +191,7 @@ extension Observation {
             member.failingSince = now.monotonic - duration
             member.unservedSince = now.monotonic - duration
             member.failures = 9
-            member.vainRestarts = restarted ? 1 : 0
+            member.failedRestarts = restarted ? 1 : 0
         }
     }
 

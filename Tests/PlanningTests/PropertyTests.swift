@@ -46,7 +46,7 @@ import Testing
         hold(plan.recheckAfter > .zero)
         hold(!plan.reason.isEmpty)
         if seen.spec.paused { hold(plan.steps.isEmpty) }
-        for step in plan.steps where seen.underWay != nil {
+        for step in plan.steps where seen.runningStep != nil {
             // Only what is ordered.
             if case .stop = step { continue }
             hold(!step.isDisruptive || step == .discard)
@@ -55,7 +55,7 @@ import Testing
             for step in plan.steps {
                 switch step {
                 case .allocate: hold(seen.leftovers.isEmpty && seen.record == .absent)
-                case .adoptRecord: hold(seen.record == .absent)
+                case .rebuildRecord: hold(seen.record == .absent)
                 default: Issue.record("\(step) without a record")
                 }
             }
@@ -97,7 +97,7 @@ import Testing
             for member in missing {
                 hold(member.hasLostData && record.member(member.name)?.launched == true)
             }
-        case .withdrawLaunch(let name):
+        case .resetFailedStart(let name):
             let observed = seen.members.first { $0.name == name }
             hold(observed?.directory == .empty && observed?.exits.last?.witnessed == true)
         case .stop where record.recovery != nil && record.desired != .deleted:
@@ -114,14 +114,14 @@ import Testing
         case .discard:
             hold(record.desired == .deleted)
             hold(seen.members.allSatisfy { $0.process == .none })
-        case .latch(let desired):
+        case .setDesiredState(let desired):
             let isVanished = desired == .deleted && seen.spec.deletionPolicy == .delete
             hold(isVanished || record.desired == .deleted && seen.missing == nil)
         case .allocate(let count):
             let isAsPlanned = record.applied.spec.settings == seen.spec.settings
             hold(record.phase == .planned && (record.members.count != count || !isAsPlanned))
             hold(record.members.allSatisfy { !$0.launched })
-        case .adopt, .adoptRecord:
+        case .adopt, .rebuildRecord:
             Issue.record("\(step) over a record")
         case .beginRecovery:
             let voters = record.voters
@@ -153,11 +153,11 @@ import Testing
             hold(seen.member(name)?.silentSince != nil)
             hold(
                 seen.members.allSatisfy { member in
-                    !member.wasRestartedInVain || member.isRunning || member.directory != .intact
+                    !member.hasFailedRestart || member.isRunning || member.directory != .intact
                 }
             )
         case .restart(let name) where hasBegun(name, seen),
-            .relaunch(let name) where hasBegun(name, seen),
+            .update(let name) where hasBegun(name, seen),
             .rollBack(let name, _) where hasBegun(name, seen) || !isRunning(name, seen):
             break
         case .beginRollout, .haltRollout, .finishRollout:
@@ -165,7 +165,7 @@ import Testing
             hold(record.phase != .planned && record.desired == .up)
             let isUnderWay = record.members.contains { $0.next != nil || $0.lastGood != nil }
             if step == .finishRollout { hold(!isUnderWay) }
-        case .correctLaunch(let name, _):
+        case .reconfigure(let name, _):
             hold(record.phase != .planned && !isRunning(name, seen))
         case .putAside(_, let place), .putBack(_, let place):
             hold(record.phase != .planned && record.desired == .up)
@@ -194,12 +194,12 @@ import Testing
         switch step {
         case .remove(let id) where voters.contains(id):
             hold(healthy.subtracting([id]).count * 2 > voters.count - 1)
-        case .relaunch where voters.count < 3, .rollBack where voters.count < 3:
+        case .update where voters.count < 3, .rollBack where voters.count < 3:
             hold(seen.spec.replicas < 3 && healthy == voters)
-        case .restart(let name), .relaunch(let name), .rollBack(let name, _):
+        case .restart(let name), .update(let name), .rollBack(let name, _):
             let id = record.member(name)?.id ?? ""
             hold(healthy.subtracting([id]).count * 2 > voters.count)
-        case .accept(let name):
+        case .markUpdated(let name):
             hold(seen.member(name)?.probe.isServing == true)
         case .promote(let name):
             let id = record.member(name)?.id ?? ""
@@ -208,7 +208,7 @@ import Testing
             hold(seen.members.first { $0.name == name }?.process == ProcessState.none)
             hold(!list.contains { $0.id == record.member(name)?.id })
             hold(record.member(name)?.departure != nil)
-        case .retire(_, let departure) where departure.isFinal:
+        case .markForRemoval(_, let departure) where departure.isFinal:
             // A learner is given up without another copy being made.
             if departure.cause != .fellBehind, departure.cause != .removed {
                 hold(seen.space?.isShort != true || !isVoter(step, record))
@@ -220,7 +220,7 @@ import Testing
             hold(record.member(name)?.id != seen.leaderID)
         case .defragment:
             hold(seen.space?.isShort != true)
-        case .enlist:
+        case .allocateMember:
             hold(seen.space?.isShort != true)
             hold(record.members.count < seen.spec.replicas)
         default: break
@@ -237,7 +237,7 @@ import Testing
     }
 
     private func isVoter(_ step: Step, _ record: ClusterRecord) -> Bool {
-        guard case .retire(let name, _) = step else { return false }
+        guard case .markForRemoval(let name, _) = step else { return false }
         return record.member(name)?.isVoter == true
     }
 

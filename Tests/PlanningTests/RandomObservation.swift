@@ -12,7 +12,7 @@ enum RandomObservation {
                 record.phase == .planned ? false : generator.chance(0.8)
         }
         if record.phase == .bootstrapped, generator.chance(0.4) {
-            record.enlist(in: Orders.slot(3, block: 3_994))
+            record.allocateMember(in: Orders.slot(3, block: 3_994))
             record.update("orders-3") { member in
                 member.id = generator.pick([nil, "f3", "f3"])
                 member.launched = member.id != nil && generator.chance(0.8)
@@ -145,20 +145,20 @@ enum RandomObservation {
         if case .read(let record) = seen.record, record.phase == .bootstrapped,
             generator.chance(0.05)
         {
-            seen.underWay = .defragment(member: "orders-1")
+            seen.runningStep = .defragment(member: "orders-1")
         }
         if generator.chance(0.1) { seen.fleet.suspicion = "9 of 12 members ceased to answer" }
         seen.fleet.replacing = generator.pick([0, 0, 1, 2])
         if generator.chance(0.3) { seen.comparedAt = .zero }
         if generator.chance(0.5), case .read = seen.record { seen = seen.verified }
         if generator.chance(0.3) {
-            seen.spaceWork.compaction = .init(revision: generator.pick([4, 5]), at: .zero)
-            seen.spaceWork.defragmented = generator.pick([
+            seen.quotaRemediation.compaction = .init(revision: generator.pick([4, 5]), at: .zero)
+            seen.quotaRemediation.defragmented = generator.pick([
                 [], ["orders-0", "orders-1", "orders-2"],
             ])
         }
         if generator.chance(0.1) {
-            seen.strangers = ["f9": .zero]
+            seen.unmanagedSince = ["f9": .zero]
             seen.memberList?.entries.append(
                 .init(id: "f9", name: "", isLearner: true, peerURLs: ["http://127.0.0.1:5001"])
             )
@@ -201,7 +201,7 @@ enum RandomObservation {
             changed.unservedSince = .seconds(generator.pick([100, 701, 941]))
             if generator.chance(0.5) { changed.silentSince = changed.failingSince }
             changed.servingSince = nil
-            changed.vainRestarts = generator.chance(0.4) ? 1 : 0
+            changed.failedRestarts = generator.chance(0.4) ? 1 : 0
         }
         changed.isStopping = generator.chance(0.05)
         if generator.chance(0.2) { changed.stalledSince = .zero }

@@ -5,7 +5,7 @@ import Testing
 /// Edits that members do not come up with.
 @Suite struct RollBackTests {
     @Test func `who goes back and cannot be killed keeps no other member down`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }
         while cluster.record.members[2].lastGood == nil { _ = cluster.turn() }
         let seen = cluster.seen.with { record in
@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test func `rule 15: where no process could be made no launch is to blame`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }
         while cluster.record.members[2].lastGood == nil { _ = cluster.turn() }
         func next(afterExitsWith code: Int32) -> [String] {
@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test func `rule 15: a member that does not come up goes back, and nobody else is touched`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.flaw = { launch in
             launch.arguments.contains("--nonsense=1") ? "flag provided but not defined" : nil
         }
@@ -61,7 +61,7 @@ import Testing
     }
 
     @Test func `rule 15: who hangs is started once more before what is rolled out is blamed`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }
         while cluster.record.members[2].lastGood == nil { _ = cluster.turn() }
         let first = cluster.seen.hanging(2, for: .seconds(60))
@@ -75,14 +75,14 @@ import Testing
     }
 
     @Test func `rule 15: whose data differs since it was launched anew has proven nothing`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }
         while cluster.record.member("orders-2")?.lastGood == nil { cluster.turn() }
         for _ in 0..<50 where cluster.record.member("orders-2")?.lastGood != nil {
             // It cannot be replaced within the hour either.
             cluster.seen = cluster.seen.with { record in
                 guard record.departed.isEmpty else { return }
-                record.enlist(in: Orders.slot(7))
+                record.allocateMember(in: Orders.slot(7))
                 record.update("orders-3") {
                     $0.isVoter = true
                     $0.departure = Departure(.dataLost, "", at: Orders.now.wall)
@@ -108,8 +108,8 @@ import Testing
     }
 
     /// A single member that moves to other ports, with a flag that no member accepts.
-    private func surgeWithBadFlag() -> Rehearsal {
-        var cluster = Rehearsal(replicas: 1)
+    private func surgeWithBadFlag() -> DryRun {
+        var cluster = DryRun(replicas: 1)
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.edit { spec in
             spec.network.basePort = 30_000
@@ -136,7 +136,7 @@ import Testing
     }
 
     @Test func `rule 15: what has halted on its way to a spec does not begin again for it`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.edit { spec in
             spec.settings.heartbeatInterval = .milliseconds(500)
@@ -195,7 +195,7 @@ import Testing
     }
 
     @Test func `rule 15: who failed with what was corrected since goes back, and nothing halts`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
         for _ in 0..<100 where cluster.seen.members[2].exits.streak < 2 { cluster.turn() }

@@ -5,7 +5,7 @@ import Testing
 /// What an edit does to members that run.
 @Suite struct RolloutTests {
     @Test func `rule 18: members are launched anew one at a time, the leader last`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }
         let done = cluster.settle()
         #expect(
@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test func `rule 35: a restart that is asked for brings every member the new program, once`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.restartedAt = "now" }
         // Nobody shall take it for done before it has begun.
         #expect(plan(cluster.seen).notes.contains { $0.reason == .rollingOut })
@@ -44,7 +44,7 @@ import Testing
 
     @Test(arguments: 1...2)
     func `a small cluster restarts in place and keeps its endpoints`(replicas: Int) {
-        var cluster = Rehearsal(replicas: replicas)
+        var cluster = DryRun(replicas: replicas)
         let slots = cluster.record.slots
         cluster.edit { $0.settings.snapshotCount = 77 }
         let done = cluster.settle()
@@ -57,7 +57,7 @@ import Testing
 
     @Test(arguments: 1...2)
     func `a small cluster rolls back a configuration that fails or hangs`(replicas: Int) {
-        var cluster = Rehearsal(replicas: replicas)
+        var cluster = DryRun(replicas: replicas)
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }
         var hung = cluster
@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test func `a cluster grows to nine members and shrinks to one, and serves all the time`() {
-        var cluster = Rehearsal(replicas: 1)
+        var cluster = DryRun(replicas: 1)
         for wanted in [9, 1] {
             cluster.edit { $0.replicas = wanted }
             let done = cluster.settle()
@@ -93,10 +93,10 @@ import Testing
     }
 
     @Test func `who has lost its data leaves first, and no comparison waits for it`() {
-        var cluster = Rehearsal(replicas: 4)
+        var cluster = DryRun(replicas: 4)
         // The one replacement that a cluster gets in an hour was another.
         cluster.seen = cluster.seen.lost(2).with { record in
-            record.enlist(in: Orders.slot(7))
+            record.allocateMember(in: Orders.slot(7))
             record.update("orders-4") {
                 $0.isVoter = true
                 $0.departure = Departure(.dataLost, "", at: Orders.now.wall)
@@ -117,7 +117,7 @@ import Testing
     }
 
     @Test func `another engine comes with other members, each in the place of one`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.engine = .etcd(version: nil, binary: "/usr/bin/etcd") }
         let done = cluster.settle()
         #expect(cluster.record.members.map(\.ordinal) == [3, 4, 5], "\(done)")
@@ -128,7 +128,7 @@ import Testing
 
     @Test func `rule 22: timings that do not go together are reached in two stages`() {
         let slow = Duration.milliseconds(500)
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { spec in
             spec.settings.heartbeatInterval = slow
             spec.settings.electionTimeout = .seconds(5)
@@ -158,7 +158,7 @@ import Testing
     }
 
     @Test func `rule 18: nobody is taken away while something else is wrong`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }
         let begun = cluster.seen.with { record in
             record.rollout = Rollout(
@@ -174,7 +174,7 @@ import Testing
             #expect(isHarmless, "\(plan.steps)")
             return plan.notes.first { $0.reason == .rolloutHeld }?.message
         }
-        #expect(plan(begun).steps == [.relaunch(member: "orders-2")])
+        #expect(plan(begun).steps == [.update(member: "orders-2")])
         #expect(
             held(begun.hanging(1, for: .seconds(1)))?.contains("all voters to be healthy") == true
         )
@@ -204,7 +204,7 @@ import Testing
     }
 
     @Test func `a larger quota comes before history is dropped for want of room`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         for index in 0..<3 { cluster.seen.members[index].probe.dbSize = 9 << 30 }
         cluster.seen.alarms = [Alarm(.noSpace, memberID: "1")]
         cluster.edit { $0.storage.quota = Quantity(bytes: 16 << 30) }
@@ -220,7 +220,7 @@ import Testing
     func `a member that its flags keep down gets the ones that were corrected`(
         engine: ClusterSpec.Engine
     ) {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.seen = cluster.seen.with { record in
             record.phase = .started
@@ -256,7 +256,7 @@ import Testing
         }
         var done: [Step] = []
         for _ in 0..<100 { done += cluster.turn().steps }
-        #expect(done.contains(.correctLaunch(member: "orders-0")), "\(done)")
+        #expect(done.contains(.reconfigure(member: "orders-0")), "\(done)")
         #expect(cluster.seen.serving.count == 3, "\(done)")
         #expect(cluster.record.phase == .bootstrapped, "\(done)")
         #expect(cluster.record.rollout == nil, "\(done)")
@@ -280,13 +280,13 @@ import Testing
             program: "/bin/etcd",
             sha256: "1"
         )
-        #expect(record.correctedLaunch(of: record.members[0], keepsEngine: true) == right)
+        #expect(record.reconfiguredLaunch(of: record.members[0], keepsEngine: true) == right)
         // A change of engine that was turned back midway leaves members of either.
         record.applied = target
-        #expect(record.correctedLaunch(of: record.members[0], keepsEngine: true) == right)
-        let other = record.correctedLaunch(of: record.members[0], keepsEngine: false)
+        #expect(record.reconfiguredLaunch(of: record.members[0], keepsEngine: true) == right)
+        let other = record.reconfiguredLaunch(of: record.members[0], keepsEngine: false)
         #expect(other?.program == "/bin/etcd")
-        record.correctLaunch(of: record.members[0], keepsEngine: true)
+        record.reconfigure(record.members[0], keepsEngine: true)
         #expect(record.members[0].launch == right)
     }
 
@@ -297,7 +297,7 @@ import Testing
         var target = record.applied
         target.spec.settings.snapshotCount = 77
         record.rollout = Rollout(target: target, goal: target, program: "/bin/x", sha256: "1")
-        record.correctLaunch(of: record.members[0])
+        record.reconfigure(record.members[0])
         #expect(record.members[0].launch?.program == "/bin/x")
         #expect((record.applied == target) == (phase == .started))
     }
@@ -305,7 +305,7 @@ import Testing
     /// After a restore the one member runs with what it had come up with, and the record may still
     /// have a spec that nobody has.
     @Test func `who cannot join with what was applied joins with what is rolled out`() {
-        var cluster = Rehearsal(replicas: 1)
+        var cluster = DryRun(replicas: 1)
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.seen = cluster.seen.with {
             $0.applied.spec.settings.extraArgs = [.init(name: "nonsense", value: "1")]
@@ -324,7 +324,7 @@ import Testing
             ClusterSpec.Network(basePort: 30_000), .init(address: "127.0.0.2"),
             .init(address: "::1", basePort: 31_000),
         ] {
-            var cluster = Rehearsal()
+            var cluster = DryRun()
             cluster.edit { $0.network = network }
             let done = cluster.settle()
             let slots = cluster.record.members.map(\.slot)
@@ -342,7 +342,7 @@ import Testing
     }
 
     @Test func `rule 36: members are spread over disks, and move there by turns`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.storage.paths = ["/a", "/b"] }
         let done = cluster.settle()
         let disks = cluster.record.members.map { $0.disk ?? "none" }
@@ -368,7 +368,7 @@ import Testing
     }
 
     @Test func `a move that is taken back leaves everybody where they are`() {
-        var cluster = Rehearsal()
+        var cluster = DryRun()
         cluster.edit { $0.network.basePort = 30_000 }
         cluster.turn()
         #expect(cluster.record.rollout?.target.spec.network.basePort == 30_000)
@@ -379,7 +379,7 @@ import Testing
     }
 
     @Test func `a roll-out does not wait for the data of a member that somebody else removed`() {
-        var cluster = Rehearsal(replicas: 5)
+        var cluster = DryRun(replicas: 5)
         cluster.edit { $0.settings.snapshotCount = 77 }
         for _ in 0..<100 where cluster.record.members.allSatisfy({ $0.lastGood == nil }) {
             cluster.turn()

@@ -6,7 +6,7 @@ import Testing
     @Test func `rule 13: while a step goes on nothing is begun but starts and what a loss needs`() {
         var seen = Orders.healthy().hanging(2, for: .seconds(99))
         #expect(plan(seen).steps == [.restart(member: "orders-2")])
-        seen.underWay = .defragment(member: "orders-1")
+        seen.runningStep = .defragment(member: "orders-1")
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).waitingFor == "completion of: defragment orders-1")
         #expect(plan(seen.ended(0)).steps == [.start(member: "orders-0", as: .existing)])
@@ -98,7 +98,7 @@ import Testing
         var seen = Orders.healthy()
         seen.spec.deletionPolicy = .delete
         seen.missing = missing
-        #expect(plan(seen).steps == (deletes ? [.latch(.deleted)] : []))
+        #expect(plan(seen).steps == (deletes ? [.setDesiredState(.deleted)] : []))
         let reasons = plan(seen).notes.map(\.reason)
         #expect(reasons.contains(.deletionPending) == (missing.lasting < .seconds(600)))
         let isHeld = !missing.sourceReadable || missing.vanishedTogether > 1
@@ -117,12 +117,12 @@ import Testing
 
     @Test func `rule 10: a cluster whose file comes back before it is put away goes on`() {
         // Else an empty one would take its place.
-        #expect(plan(Orders.healthy().with { $0.want(.deleted) }).steps == [.latch(.up)])
+        #expect(plan(Orders.healthy().with { $0.want(.deleted) }).steps == [.setDesiredState(.up)])
         let stopped = Orders.cluster(Orders.record(.bootstrapped), running: false).with { record in
             record.want(.down)
             record.want(.deleted)
         }
-        #expect(plan(stopped).steps == [.latch(.down)])
+        #expect(plan(stopped).steps == [.setDesiredState(.down)])
     }
 
     @Test func `rule 12: a cluster is not down while somebody else uses its data`() {

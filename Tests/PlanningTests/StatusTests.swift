@@ -5,7 +5,7 @@ import Testing
 @Suite struct StatusTests {
     @Test func `members that let nobody in may serve, and the status says so`() {
         var seen = Orders.healthy()
-        for index in 0..<3 { seen = seen.with(index) { $0.probe = Probe(.refusedMe) } }
+        for index in 0..<3 { seen = seen.with(index) { $0.probe = Probe(.denied) } }
         seen.memberList = nil
         let told = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
         for kind in [Condition.Kind.quorumHealthy, .available] {

@@ -21,9 +21,9 @@ final class BackupScheduler {
     private let cluster: ClusterName
     private let backups: any BackupReader
     private let fleet: Fleet
-    private var running: Set<BackupErrand.Kind> = []
+    private var running: Set<BackgroundJob.Kind> = []
     /// A job records its own failures, but one that is killed cannot, so it needs a backoff here.
-    private var notBefore: [BackupErrand.Kind: Duration] = [:]
+    private var notBefore: [BackgroundJob.Kind: Duration] = [:]
     /// The generation of the spec at the last reconcile.
     private var generation: Int64?
     private var fetch: Fetch?
@@ -40,19 +40,19 @@ final class BackupScheduler {
     }
 
     /// Returns the jobs that may start now. Each blocks its kind until `complete` is called.
-    func admit(_ jobs: [BackupErrand], _ seen: Observation, at now: Duration) -> [BackupErrand] {
+    func admit(_ jobs: [BackgroundJob], _ seen: Observation, at now: Duration) -> [BackgroundJob] {
         if generation != seen.generation {
             // The edit may have corrected the cause of a failure, so no backoff outlasts it.
             generation = seen.generation
             notBefore = [:]
             fetchesWithoutResult = 0
         }
-        var admitted: [BackupErrand] = []
+        var admitted: [BackgroundJob] = []
         for job in jobs where !running.contains(job.kind) {
             if let time = notBefore[job.kind], now < time { continue }
             guard fleet.begin(job.kind, of: cluster, at: now) else { continue }
             running.insert(job.kind)
-            if case .follow = job { deltaLogStarted = now }
+            if case .writeDeltaLog = job { deltaLogStarted = now }
             if case .fetch(let restore) = job {
                 fetch = Fetch(restore: restore, store: seen.spec.backup.store)
             }
@@ -72,7 +72,7 @@ final class BackupScheduler {
     }
 
     func complete(
-        _ job: BackupErrand,
+        _ job: BackgroundJob,
         _ error: OperatorError?,
         at now: Duration
     ) async -> Completion {
@@ -84,20 +84,22 @@ final class BackupScheduler {
     }
 
     private func evaluate(
-        _ job: BackupErrand,
+        _ job: BackgroundJob,
         _ error: OperatorError?,
         at now: Duration
     ) async -> Completion {
         switch job {
-        case .take, .look:
+        case .take, .checkStore:
             if let error { return failure(.backupFailed, error, backoff: .seconds(60)) }
-            guard job != .look, let last = await backups.lastBackup() else { return Completion() }
+            guard job != .checkStore, let last = await backups.lastBackup() else {
+                return Completion()
+            }
             var completion = Completion(events: [(.normal, .backupTaken, last.summary)])
             if let message = last.pruneWarning {
                 completion.events.append((.warning, .pruneFailed, message))
             }
             return completion
-        case .follow:
+        case .writeDeltaLog:
             guard let error else { return Completion() }
             // Each start lists the whole store, so repeated early exits back off.
             let ranLong = now - deltaLogStarted >= .seconds(60)
@@ -169,7 +171,7 @@ extension ClusterWorker {
         }
     }
 
-    private func backupJobExited(_ job: BackupErrand, _ error: OperatorError?) async {
+    private func backupJobExited(_ job: BackgroundJob, _ error: OperatorError?) async {
         let completion = await backupScheduler.complete(job, error, at: clocks.monotonicNow())
         for event in completion.events {
             await reporter.emit(event.kind, event.reason, event.message)

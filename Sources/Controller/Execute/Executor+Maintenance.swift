@@ -10,7 +10,7 @@ extension Executor {
         guard let old = record.members.first(where: { $0.id != nil && $0.id == seen.leaderID }),
             let id = record.member(name)?.id
         else { throw MemberError(.notYet, "no known leader") }
-        let list = try await confirmed(record, by: seen.witnesses(record)).list
+        let list = try await confirmed(record, by: seen.healthyVoters(record)).list
         guard let entry = list.entry(id), !entry.isLearner else {
             throw MemberError(.refused, "cannot transfer leadership: \(name) is not a voter")
         }
@@ -40,8 +40,8 @@ extension Executor {
                 found.answers[voter.name] = try? await members.hash(at: revision, of: url)
             }
         }
-        for (id, url) in seen.strangerURLs where seen.servingStrangers.contains(id) {
-            let answer = try? await members.hash(at: revision, of: url, isStranger: true)
+        for (id, url) in seen.unmanagedURLs where seen.servingUnmanagedIDs.contains(id) {
+            let answer = try? await members.hash(at: revision, of: url, isUnmanaged: true)
             found.answers[id.description] = answer
         }
         found.at = clocks.monotonicNow()
@@ -52,7 +52,7 @@ extension Executor {
         _ record: ClusterRecord,
         _ seen: Observation
     ) async throws(MemberError) -> Outcome {
-        let now = try await confirmed(record, by: seen.witnesses(record))
+        let now = try await confirmed(record, by: seen.healthyVoters(record))
         guard let revision = seen.serving.compactMap(\.probe.revision).max() else {
             throw MemberError(.notYet, "no member has reported its revision")
         }
@@ -70,7 +70,7 @@ extension Executor {
         _ seen: Observation
     ) async throws(MemberError) -> Outcome {
         guard let member = record.member(name) else { return .unchanged }
-        _ = try await confirmed(record, by: seen.witnesses(record))
+        _ = try await confirmed(record, by: seen.healthyVoters(record))
         try await members.defragment(member.clientURL)
         return .found(.defragmented(name))
     }
@@ -80,7 +80,7 @@ extension Executor {
         _ record: ClusterRecord,
         _ seen: Observation
     ) async throws(MemberError) -> Outcome {
-        let now = try await confirmed(record, by: seen.witnesses(record))
+        let now = try await confirmed(record, by: seen.healthyVoters(record))
         for alarm in alarms { try await members.disarm(alarm, through: now.url) }
         return .found(.disarmed)
     }

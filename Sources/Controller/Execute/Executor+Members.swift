@@ -13,7 +13,7 @@ extension Executor {
         // The disk of the member that is being replaced may be gone for good.
         let missing = await volumes.missingDisks(of: spec)
         let disk = record.nextDisk(of: spec, without: missing)
-        try await changeMembers(&record) { $0.enlist(in: slot, on: disk) }
+        try await changeMembers(&record) { $0.allocateMember(in: slot, on: disk) }
         await runtime.reserve(record)
     }
 
@@ -24,7 +24,7 @@ extension Executor {
     ) async throws(MemberError) -> Outcome {
         guard let member = record.member(name), member.id == nil else { return .unchanged }
         let url = member.peerURL
-        let now = try await confirmed(record, by: seen.witnesses(record))
+        let now = try await confirmed(record, by: seen.healthyVoters(record))
         guard now.list.entry(listeningOn: url) == nil else {
             throw MemberError(
                 .notYet,
@@ -49,7 +49,7 @@ extension Executor {
         _ record: ClusterRecord,
         _ seen: Observation
     ) async throws(MemberError) -> Outcome {
-        let now = try await confirmed(record, by: seen.witnesses(record))
+        let now = try await confirmed(record, by: seen.healthyVoters(record))
         guard let entry = now.list.entry(record.member(name)?.id) else {
             throw MemberError(
                 .refused,
@@ -95,7 +95,7 @@ extension Executor {
     ) async throws(MemberError) -> Outcome {
         let now = try await confirmed(
             record,
-            by: seen.witnesses(record).filter { $0.id != id }
+            by: seen.healthyVoters(record).filter { $0.id != id }
         )
         guard let entry = now.list.entry(id) else {
             try await recordRemoval(of: id, &record)

@@ -50,8 +50,8 @@ extension Executor {
         guard let member = record.member(name), let id = member.id else { return nil }
         let voters =
             votes
-            ? seen.witnesses(record, toVoteOf: member)
-            : seen.witnesses(record).filter { $0.id != id }
+            ? seen.healthyVoters(record, confirmingVoteOf: member)
+            : seen.healthyVoters(record).filter { $0.id != id }
         do throws(MemberError) {
             func check() async throws(MemberError) -> String {
                 let now = try await confirmed(record, by: voters)

@@ -22,7 +22,7 @@ extension Executor {
         )
     }
 
-    func relaunch(
+    func updateMember(
         _ name: String,
         _ record: inout ClusterRecord
     ) async throws(OperatorError) -> Outcome {
@@ -34,8 +34,8 @@ extension Executor {
         return try await stop([name]).afterChange
     }
 
-    func correctLaunch(
-        of name: String,
+    func reconfigure(
+        _ name: String,
         keepsEngine: Bool,
         _ record: inout ClusterRecord
     ) async throws(OperatorError) -> Outcome {
@@ -44,7 +44,7 @@ extension Executor {
         }
         // The member does not run with its old configuration, so none is kept for a rollback.
         try await volumes.checkUnused(name)
-        try await changeMembers(&record) { $0.correctLaunch(of: member, keepsEngine: keepsEngine) }
+        try await changeMembers(&record) { $0.reconfigure(member, keepsEngine: keepsEngine) }
         return .done
     }
 

@@ -76,7 +76,7 @@ extension Executor {
         guard let member = record.member(name) else { return nil }
         let list: MemberList
         do throws(MemberError) {
-            list = try await confirmed(record, by: seen.witnesses(record)).list
+            list = try await confirmed(record, by: seen.healthyVoters(record)).list
         } catch  where error.kind == .notYet {
             return .notYet(error.description)
         } catch {
@@ -98,7 +98,7 @@ extension Executor {
         return nil
     }
 
-    func withdrawLaunch(
+    func resetFailedStart(
         of name: String,
         _ record: inout ClusterRecord
     ) async throws(OperatorError) -> Outcome {

@@ -80,7 +80,7 @@ package struct Executor: Sendable {
             guard record == nil || record?.phase == .planned else { return .unchanged }
             record = try await adopt(from: endpoint, cluster, source: source, replacing: record)
             return .done
-        case .adoptRecord(var rebuilt):
+        case .rebuildRecord(var rebuilt):
             guard record == nil else { return .unchanged }
             rebuilt.latchDefaults()
             try await records.save(rebuilt)
@@ -107,15 +107,15 @@ package struct Executor: Sendable {
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
         switch step {
-        case .allocate, .adopt, .adoptRecord: return .unchanged
+        case .allocate, .adopt, .rebuildRecord: return .unchanged
         case .begin:
             guard record.phase == .planned else { return .unchanged }
             try await begin(&record)
         case .markBootstrapped: try await changeMembers(&record) { $0.phase = .bootstrapped }
-        case .latch(let desired): try await change(&record) { $0.want(desired) }
+        case .setDesiredState(let desired): try await change(&record) { $0.want(desired) }
 
         case .start(let name, let state): return try await start(name, state, &record, seen)
-        case .withdrawLaunch(let name): return try await withdrawLaunch(of: name, &record)
+        case .resetFailedStart(let name): return try await resetFailedStart(of: name, &record)
         case .stop(let names): return try await stop(names)
         // An unresponsive member is unlikely to use a longer grace period.
         case .restart(let name): return try await stop([name], gracePeriod: .seconds(3))
@@ -130,21 +130,21 @@ package struct Executor: Sendable {
         case .putBack(let name, let place):
             return try await moveData(of: name, from: place, to: name, record)
 
-        case .enlist: try await allocateMember(&record, seen)
+        case .allocateMember: try await allocateMember(&record, seen)
         case .addLearner(let name):
             return try await request { () throws(MemberError) in
                 try await addLearner(name, &record, seen)
             }
-        case .adoptLearner(let name, let id):
+        case .recordLearner(let name, let id):
             try await changeMembers(&record) { $0.update(name) { $0.id = id } }
         case .promote(let name):
             return try await request { () throws(MemberError) in
                 try await promote(name, record, seen)
             }
-        case .admit(let name): return try await recordPromotion(of: name, &record, seen)
-        case .retire(let name, let departure):
+        case .recordVoter(let name): return try await recordPromotion(of: name, &record, seen)
+        case .markForRemoval(let name, let departure):
             try await changeMembers(&record) { $0.update(name) { $0.departure = departure } }
-        case .recall(let name): return try await cancelRemoval(of: name, &record, seen)
+        case .cancelRemoval(let name): return try await cancelRemoval(of: name, &record, seen)
         case .remove(let id):
             return try await request { () throws(MemberError) in
                 try await remove(id, &record, seen)
@@ -171,10 +171,10 @@ package struct Executor: Sendable {
             }
 
         case .beginRollout(let target): return try await beginRollout(to: target, &record)
-        case .relaunch(let name): return try await relaunch(name, &record)
-        case .correctLaunch(let name, let keepsEngine):
-            return try await correctLaunch(of: name, keepsEngine: keepsEngine, &record)
-        case .accept(let name):
+        case .update(let name): return try await updateMember(name, &record)
+        case .reconfigure(let name, let keepsEngine):
+            return try await reconfigure(name, keepsEngine: keepsEngine, &record)
+        case .markUpdated(let name):
             try await changeMembers(&record) { $0.update(name) { $0.lastGood = nil } }
         case .rollBack(let name, let why): return try await rollBack(name, because: why, &record)
         case .haltRollout(let why): try await changeMembers(&record) { $0.rollout?.halted = why }

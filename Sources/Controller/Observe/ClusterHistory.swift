@@ -6,7 +6,7 @@ package struct ClusterHistory {
     var leaders = LeaderHistory()
     private var comparisons: [HashComparison] = []
     private var comparedAt: Duration?
-    private var spaceWork = SpaceWork()
+    private var quotaRemediation = QuotaRemediation()
     /// The highest revision that any member reported.
     private var revision: Int64 = 0
     /// When each unmanaged member was first listed, by ID.
@@ -79,7 +79,7 @@ package struct ClusterHistory {
     func fillLastResponses(_ seen: inout Observation) {
         seen.memberList = memberList
         seen.leaderlessList = leaderlessList
-        seen.strangerProbes = unmanagedProbes
+        seen.unmanagedProbes = unmanagedProbes
         seen.alarms = alarms
     }
 
@@ -93,7 +93,7 @@ package struct ClusterHistory {
         areProbesValid = true
         memberList = seen.memberList
         leaderlessList = seen.leaderlessList
-        unmanagedProbes = seen.strangerProbes
+        unmanagedProbes = seen.unmanagedProbes
         let hasNewAlarm = seen.alarms.contains { $0.kind == .corrupt && !alarms.contains($0) }
         if hasNewAlarm { alarmedAt = now }
         alarms = seen.alarms
@@ -102,7 +102,7 @@ package struct ClusterHistory {
         // Only a serving member's response proves that an alarm is gone.
         let isServing = seen.members.contains { $0.probe.verdict == .serving }
         if isServing, !seen.alarms.contains(where: { $0.kind == .noSpace }) {
-            spaceWork = SpaceWork()
+            quotaRemediation = QuotaRemediation()
         }
         if let list = seen.memberList ?? seen.leaderlessList {
             let ids = list.entries.map(\.id).filter { id in
@@ -126,7 +126,7 @@ package struct ClusterHistory {
     /// Members are selected at the scheduled time; one that grows later waits for the next.
     private mutating func updateDefragmentDue(_ seen: Observation) {
         let defragment = seen.spec.maintenance.defragment
-        let fragmented = seen.members.filter { defragment.pays($0.probe) }.map(\.name)
+        let fragmented = seen.members.filter { defragment.isWorthwhile(for: $0.probe) }.map(\.name)
         var since = scheduledUntil ?? seen.now.wall
         // A clock that is set back a little must not repeat a run. One that was far ahead must not
         // suspend the schedule until that time.
@@ -146,8 +146,8 @@ package struct ClusterHistory {
         seen.alarmedAt = alarmedAt
         seen.comparisons = comparisons
         seen.comparedAt = comparedAt ?? seen.now.monotonic
-        seen.spaceWork = spaceWork
-        seen.strangers = unmanagedSince
+        seen.quotaRemediation = quotaRemediation
+        seen.unmanagedSince = unmanagedSince
         seen.quorumLostSince = quorumLostSince
         seen.quorumSince = quorumSince
         leaders.fill(&seen)
@@ -159,13 +159,13 @@ package struct ClusterHistory {
             comparisons = (comparisons + [comparison]).suffix(2)
             comparedAt = now
         case .compacted:
-            spaceWork.compaction = .init(revision: revision, at: now)
-            spaceWork.defragmented = []
+            quotaRemediation.compaction = .init(revision: revision, at: now)
+            quotaRemediation.defragmented = []
         case .defragmented(let member):
-            spaceWork.defragmented.insert(member)
+            quotaRemediation.defragmented.insert(member)
             defragmentDue.remove(member)
         case .disarmed:
-            spaceWork = SpaceWork()
+            quotaRemediation = QuotaRemediation()
         case .admitted:
             // Makes a hash comparison with the new voter due at once.
             comparedAt = .zero - .seconds(86_400)

@@ -125,6 +125,6 @@ package struct MemberHistory {
         member.stalledSince = progress?.since
         member.slowSyncs = slowSyncs.count
         member.stoppedAt = stoppedAt
-        member.vainRestarts = exits.last?.cause == .stopped ? failedRestarts : 0
+        member.failedRestarts = exits.last?.cause == .stopped ? failedRestarts : 0
     }
 }

@@ -9,14 +9,14 @@ extension Members {
         async let unmanaged = probeUnmanagedVoters(record)
         let results = await look(at: running.map { record.members[$0].clientURL })
         for (id, url, probe) in await unmanaged {
-            (seen.strangerURLs[id], seen.strangerProbes[id]) = (url, probe)
+            (seen.unmanagedURLs[id], seen.unmanagedProbes[id]) = (url, probe)
         }
         var responses: [String: MemberLook] = [:]
         for (index, response) in zip(running, results) {
             seen.members[index].probe = response.probe
             responses[record.members[index].name] = response
         }
-        let healthy = seen.witnesses(record).compactMap { responses[$0.name] }
+        let healthy = seen.healthyVoters(record).compactMap { responses[$0.name] }
         seen.memberList = healthy.lazy.compactMap(\.list).first
         if seen.memberList == nil {
             // The member that has applied the most has the newest list.
@@ -37,7 +37,7 @@ extension Members {
     private func probeUnmanagedVoters(
         _ record: ClusterRecord
     ) async -> [(id: EtcdMemberID, url: String, probe: Probe)] {
-        let endpoints = record.startedStrangers.flatMap { voter in
+        let endpoints = record.startedUnmanagedVoters.flatMap { voter in
             voter.clientURLs.map { (id: voter.id, url: $0) }
         }
         let probes = await greet(endpoints.map(\.url))

@@ -4,7 +4,7 @@ package import Planning
 /// Runs one cluster's backup jobs outside the operator, so that a hung store cannot stall healing.
 package protocol BackupWork: Sendable {
     /// Returns when the job exits. `BackupReader` has its result.
-    func run(_ job: BackupErrand) async throws(OperatorError)
+    func run(_ job: BackgroundJob) async throws(OperatorError)
 
     /// Cancels the download of a restore's snapshot. Its `run` fails soon after.
     func cancelFetch() async

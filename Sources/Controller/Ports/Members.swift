@@ -26,11 +26,11 @@ package protocol Members: Sendable {
 
     func moveLeader(to id: EtcdMemberID, from leader: String) async throws(MemberError)
 
-    /// - Parameter isStranger: The member is unmanaged, and gets no credentials.
+    /// - Parameter isUnmanaged: The member is unmanaged, and gets no credentials.
     func hash(
         at revision: Int64,
         of url: String,
-        isStranger: Bool
+        isUnmanaged: Bool
     ) async throws(MemberError) -> HashComparison.Answer
 
     /// The revision of a voter once it has applied all that was committed before this call.
@@ -59,7 +59,7 @@ extension Members {
         at revision: Int64,
         of url: String
     ) async throws(MemberError) -> HashComparison.Answer {
-        try await hash(at: revision, of: url, isStranger: false)
+        try await hash(at: revision, of: url, isUnmanaged: false)
     }
 
     /// A voter's revision. It is below `expected` only if the voter has skipped writes, and not if

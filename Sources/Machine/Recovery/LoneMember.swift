@@ -41,7 +41,7 @@ package struct LoneMember: Sendable {
         while !process.hasEnded, monotonicNow() < deadline, !Task.isCancelled {
             let probe = await members.look(at: [clientURL]).first?.probe
             // With authentication enabled, etcd denies a read only after applying its whole log.
-            if let probe, probe.isServing || probe.verdict == .refusedMe,
+            if let probe, probe.isServing || probe.verdict == .denied,
                 let revision = probe.revision
             {
                 return revision

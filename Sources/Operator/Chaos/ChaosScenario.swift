@@ -60,7 +60,7 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
                 "spec.healing.quorumLoss.policy is not Automatic, so the cluster would not be "
                 + "recovered"
         }
-        guard losesData, let last = record.replacedLately(at: now) else { return nil }
+        guard losesData, let last = record.recentVoterReplacement(at: now) else { return nil }
         return
             "\(last.member) was replaced at \(last.at); the limit is one replacement per hour"
     }

@@ -182,7 +182,7 @@ package struct ControlClient: Sendable {
             try cluster.append(
                 JournalEntry(
                     time: wallNow(),
-                    step: .latch(record.desired),
+                    step: .setDesiredState(record.desired),
                     reason: "`\(command.rawValue)` was requested while no operator was running",
                     before: before.rawValue,
                     after: record.desired.rawValue,

@@ -26,7 +26,7 @@ struct BackupProcess: BackupWork {
         try cluster.dropPreparedRestore()
     }
 
-    func run(_ job: BackupErrand) async throws(OperatorError) {
+    func run(_ job: BackgroundJob) async throws(OperatorError) {
         switch job {
         case .take(let order):
             let request = order.request.map { ["--request", $0] } ?? []
@@ -35,8 +35,8 @@ struct BackupProcess: BackupWork {
             var options = ["--scheduled", "--output", "name"] + request
             if !order.isScheduled, order.request == nil { options.append("--automatic") }
             try await run("create", options, niceness: niceness)
-        case .look: try await run("look", [], niceness: 10)
-        case .follow: try await run("follow", [])
+        case .checkStore: try await run("look", [], niceness: 10)
+        case .writeDeltaLog: try await run("follow", [])
         case .fetch(let restore):
             defer { fetching.process.withLock { $0 = nil } }
             // Every user of the machine can read the arguments, and the URL may hold a secret.

@@ -34,7 +34,8 @@ extension DirectoryVolumes {
         }
         // A truncated WAL looks like a torn write. A follower gets the lost entries again, but a
         // sole voter reuses their indexes and skips new writes as already applied.
-        guard let lastIndex = verified, record.voters.map(\.name) == [name], record.strangers == nil
+        guard let lastIndex = verified, record.voters.map(\.name) == [name],
+            record.unmanagedVoters == nil
         else {
             return nil
         }

@@ -1,14 +1,14 @@
 package import ClusterAPI
 
 /// What an edit of a cluster's spec would bring about: the rules that the operator goes by,
-/// rehearsed.
+/// simulated.
 package struct Forecast: Hashable, Sendable {
     /// Every field that would be another, in the schema's order.
     package let changes: [SpecDifference]
     /// Why the edit is refused, so that nothing would change; empty when it is not.
     package let problems: [SpecProblem]
     /// What the operator would do, in this order, while all members are well.
-    package let acts: [Rehearsal.Act]
+    package let acts: [DryRun.Act]
     /// Why it would not begin at once, or why nobody can tell what it would do; nil when it would.
     package let reservation: String?
     /// The client URLs afterwards; nil if they stay the same.
@@ -39,15 +39,15 @@ package struct Forecast: Hashable, Sendable {
         }
         var awake = record
         awake.want(.up)
-        var rehearsal = Rehearsal(of: awake, ledBy: status?.leader, at: now)
-        rehearsal.accept(wanted.spec)
-        acts = rehearsal.run()
-        let endpoints = rehearsal.record.members.map(\.clientURL)
+        var dryRun = DryRun(of: awake, ledBy: status?.leader, at: now)
+        dryRun.accept(wanted.spec)
+        acts = dryRun.run()
+        let endpoints = dryRun.record.members.map(\.clientURL)
         if Set(endpoints) != Set(record.staying.map(\.clientURL)) { newEndpoints = endpoints }
-        interruptsService = rehearsal.losesQuorum && wanted.spec.replicas > 0
+        interruptsService = dryRun.losesQuorum && wanted.spec.replicas > 0
         let away = (status?.members ?? []).filter { $0.health != .healthy }.map(\.name)
         reservation =
-            if let step = rehearsal.surprise {
+            if let step = dryRun.surprise {
                 "the dry run cannot predict the steps after \"\(step)\""
             } else if record.desired == .down {
                 "the cluster is down; the change takes effect after `etcd-operator up`"
@@ -63,7 +63,7 @@ package struct Forecast: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// Why nobody can tell what an edit would bring about; nil when that can be rehearsed.
+    /// Why nobody can tell what an edit would bring about; nil when that can be simulated.
     fileprivate var doubt: String? {
         if desired == .deleted { return "the cluster is being deleted" }
         if recovery != nil {

@@ -27,7 +27,7 @@ struct DataCheck {
             let copied = seen.member(name)?.servingSince ?? recent
             (action, member, copies) = ("promoting \(name)", name, true)
             notBefore = max(copied, recent)
-        case .retire(let name, let departure):
+        case .markForRemoval(let name, let departure):
             guard [.scaledDown, .unhealthy].contains(departure.cause),
                 cluster.record.member(name)?.isVoter == true
             else { return nil }

@@ -52,7 +52,8 @@ extension DisruptionBudget {
     }
 
     private var learnerLimit: (reason: Reason, text: String)? {
-        let count = cluster.record.givenUpLately(at: cluster.seen.now.wall).count { !$0.wasVoter }
+        let recent = cluster.record.recentReplacements(at: cluster.seen.now.wall)
+        let count = recent.count { !$0.wasVoter }
         guard count >= Self.maxFailedLearnersPerHour else { return nil }
         return held("not replacing it yet: \(count) learners were already removed in the last hour")
     }
@@ -89,7 +90,7 @@ extension DisruptionBudget {
         if cause == .unhealthy, let suspicion = fleet.suspicion {
             return (.observerSuspect, "not replacing it: \(suspicion)")
         }
-        if let last = cluster.record.replacedLately(at: cluster.seen.now.wall) {
+        if let last = cluster.record.recentVoterReplacement(at: cluster.seen.now.wall) {
             return held(
                 "not replacing it yet: \(last.member) was replaced at \(last.at), and the limit is "
                     + "one replacement per cluster per hour"

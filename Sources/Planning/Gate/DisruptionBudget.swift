@@ -54,14 +54,15 @@ struct DisruptionBudget {
         case .discard: require(mayDiscard)
         case .trash(let name): judge(name) { require(mayTrash($0)) }
         case .restart(let name): judge(name) { refusal(toRestart: $0, because: reason) }
-        case .relaunch(let name): judge(name, refusal(toUpdate:))
+        case .update(let name): judge(name, refusal(toUpdate:))
         case .rollBack(let name, _): judge(name) { require(mayRollBack($0)) }
         case .defragment(let name): judge(name, refusal(toDefragment:))
         case .moveLeader:
             require(voters.hasQuorum && !isVoterReturning(besides: cluster.leader))
         case .remove(let id): refusal(toRemove: id, because: reason)
-        case .retire(let name, let departure): judge(name) { refusal(toMark: $0, departure) }
-        case .enlist: refusalToAddMember
+        case .markForRemoval(let name, let departure):
+            judge(name) { refusal(toMark: $0, departure) }
+        case .allocateMember: refusalToAddMember
         // A disruptive step that is not listed above is never allowed.
         default: require(!step.isDisruptive)
         }

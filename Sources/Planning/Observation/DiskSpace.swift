@@ -1,23 +1,23 @@
 package import ClusterAPI
 
-/// What is left of a file system that the cluster needs.
+/// The free space on a file system that the cluster uses.
 package struct DiskSpace: Hashable, Sendable {
     /// Bytes.
     package var free: Int64
-    /// The one of `spec.storage.paths` that it holds; nil: the state directory.
+    /// The entry of `spec.storage.paths` on this file system; nil for the state directory.
     package var folder: String?
-    /// Who stores in that folder; nobody may, yet.
+    /// The members whose data is in that directory; there may be none yet.
     package var members: [String] = []
-    /// Looked at only while space is short; oldest first.
+    /// Listed only while space is short; oldest first.
     package var trash: [Trash] = []
 
-    /// What a member had stored that is no more.
+    /// The data of a removed member.
     package struct Trash: Hashable, Sendable {
         /// Its data directory.
         package var path: String
         package var bytes: Int64
         package var member: String
-        /// When it was taken out of use.
+        /// When it was moved to the trash.
         package var at: Timestamp
 
         package init(path: String, bytes: Int64, member: String, at: Timestamp) {
@@ -34,20 +34,22 @@ package struct DiskSpace: Hashable, Sendable {
         self.members = members
     }
 
-    /// What members need to go on for a while: each takes its log in pieces of 64 MiB.
+    /// The space that members need to keep running for a while: each allocates its WAL in segments
+    /// of 64 MiB.
     package static let reserve = Quantity(bytes: 256 << 20)
 
     package var isShort: Bool { free < DiskSpace.reserve.bytes }
 
-    /// More than the operator's ballast, so that what it gives back is not taken by members.
+    /// Larger than the operator's ballast, so that members do not use up the space that releasing
+    /// it frees.
     private static let least = Quantity(bytes: 32 << 20)
 
-    /// There is nothing left for members.
+    /// There is too little space to run a member.
     var isFull: Bool { free < DiskSpace.least.bytes }
 
     static var remedy: String { "it will be restarted when \(least) of disk space is free" }
 
-    /// There is room for so much more, and the reserve stays.
+    /// Whether `bytes` more fit without using the reserve.
     fileprivate func hasRoom(for bytes: Int64) -> Bool {
         free - DiskSpace.reserve.bytes >= bytes
     }

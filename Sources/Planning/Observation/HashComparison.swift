@@ -1,8 +1,8 @@
-/// The members' answers to one question: what is the hash of all you hold at this revision?
+/// The members' hashes of their keyspace at one revision.
 package struct HashComparison: Hashable, Sendable {
     package struct Answer: Hashable, Sendable {
         package var hash: UInt32
-        /// Two hashes can be compared only when the same history had been dropped.
+        /// Two hashes are comparable only if their compact revisions are equal.
         package var compactRevision: Int64
 
         package init(hash: UInt32, compactRevision: Int64) {
@@ -11,31 +11,33 @@ package struct HashComparison: Hashable, Sendable {
         }
     }
 
-    /// What the answers say of the voters (safety rule 19).
+    /// What the hashes show about the voters (safety rule 19).
     package enum Verdict: Hashable, Sendable {
         case agreed
-        /// A strict majority of all voters agrees, and these differ from it.
+        /// A strict majority of all voters agrees, and the named voters differ from it.
         case minority([String])
-        /// They differ, and no majority agrees, whatever the others would answer.
+        /// The hashes differ, and no majority could agree even with the missing responses.
         case split
-        /// All is equal as far as they have come, and these, half of the voters or more, have left
-        /// out what another has. They are not outvoted, and neither is that one.
+        /// The hashes match, but the named voters, half or more, have skipped later writes that
+        /// another voter has. Neither side is outvoted.
         case stalled([String])
-        /// They differ, and these, which could not be compared, may make a majority.
+        /// The hashes differ, and the named voters, which could not be compared, may complete a
+        /// majority.
         case undecided([String])
-        /// Too few have answered in a way that can be compared.
+        /// Too few voters returned comparable hashes.
         case unknown
     }
 
     /// On the monotonic clock.
     package var at: Duration
     package var revision: Int64
-    /// By the member's name; those that gave none are not in it.
+    /// By member name, or by ID for an unmanaged voter. Members that returned no hash are absent.
     package var answers: [String: Answer]
-    /// Members that have applied all of the log and yet have not come to the revision: they have
-    /// left out writes.
+    /// Members that have applied the whole log without reaching `revision`, and so have skipped
+    /// writes.
     package var behind: Set<String> = []
-    /// The same of the newest revision that any member has told; it includes `behind`.
+    /// Members that have applied the whole log without reaching the newest revision that any member
+    /// reported. Includes `behind`.
     package var shortOfNewest: Set<String> = []
 
     package init(at: Duration, revision: Int64, answers: [String: Answer]) {
@@ -44,16 +46,16 @@ package struct HashComparison: Hashable, Sendable {
         self.answers = answers
     }
 
-    /// The revision at which to compare: the newest that more than half of these have come to; nil
-    /// of none. At the newest that all have, a member that takes no writes any more holds what the
-    /// others do (etcd-io/etcd#11651).
+    /// The revision at which to compare: the newest that a majority of `revisions` has reached; nil
+    /// if there are none. At the newest revision that all have reached, a member that has stopped
+    /// applying writes would still match the others (etcd-io/etcd#11651).
     package static func revision(among revisions: [Int64]) -> Int64? {
         revisions.filter { revision in
             VoterSet.isMajority(revisions.count { $0 >= revision }, of: revisions.count)
         }.max()
     }
 
-    /// - Parameter lost: Voters that have no data that could be compared, and will have none.
+    /// - Parameter lost: Voters that have no data to compare, and never will.
     package func verdict(voters: [String], lost: Set<String> = []) -> Verdict {
         let given = voters.compactMap { answers[$0] }
         let counts = Dictionary(grouping: given) { $0 }.mapValues(\.count)
@@ -71,7 +73,7 @@ package struct HashComparison: Hashable, Sendable {
             }
             return count == voters.count ? .agreed : .unknown
         }
-        // Those that can be compared with each other and differ. Who is behind differs from all.
+        // Groups of comparable hashes that differ. A voter that is behind differs from all.
         let histories = Dictionary(grouping: counts) { $0.key.compactRevision }
             .filter { $0.value.count > 1 || voters.contains(where: behind.contains) }
         var verdict = Verdict.unknown
@@ -89,7 +91,7 @@ package struct HashComparison: Hashable, Sendable {
 }
 
 extension HashComparison.Verdict {
-    /// Some voter holds data that others do not.
+    /// The voters' data differs.
     var isBad: Bool {
         switch self {
         case .minority, .split, .stalled, .undecided: true

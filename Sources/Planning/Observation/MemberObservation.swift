@@ -1,8 +1,8 @@
-/// What is known about one member of the record.
+/// The observed state of one member of the record.
 package struct MemberObservation: Hashable, Sendable {
     package var name: String
     package var directory: DirectoryState
-    /// It runs, and beside its log there is no database.
+    /// The member is running and has a WAL, but no database file.
     package var lacksDatabase = false
     /// Corruption that is not marked on its volume yet.
     package var unmarkedDamage: String?
@@ -11,36 +11,39 @@ package struct MemberObservation: Hashable, Sendable {
     package var process: ProcessState
     package var probe: Probe
     package var exits: ExitHistory
-    /// When the probes began to fail without a break, on the monotonic clock.
+    /// When the current run of failed probes began, on the monotonic clock.
     package var failingSince: Duration?
-    /// Probes that failed since then.
+    /// The number of consecutive failed probes.
     package var failures: Int
-    /// Since when its port has been within reach and it has answered nothing, without a break, on
-    /// the monotonic clock: the way to it is open, so it answers nobody else either.
+    /// Since when its port has been reachable without the member responding, on the monotonic
+    /// clock. The network is not at fault then, so the member does not respond to clients or peers
+    /// either.
     package var silentSince: Duration?
-    /// When it served last, or was first looked at, on the monotonic clock; nil while it serves.
+    /// When it last served, or else was first observed, on the monotonic clock; nil while it
+    /// serves.
     package var unservedSince: Duration?
-    /// Since when it has served without a break, on the monotonic clock.
+    /// Since when it has served continuously, on the monotonic clock.
     package var servingSince: Duration?
-    /// Its process has served since it was started, as far as this operator knows.
+    /// The current process has served, as far as this operator has observed.
     package var hasServed: Bool
     /// Since when it has run without its files, on the monotonic clock.
     package var withoutFilesSince: Duration?
-    /// Bytes in its data directory, of one that joins and may still get its copy.
+    /// The size of the data directory in bytes, for a joining member that may still be receiving a
+    /// snapshot.
     package var received: Int64?
-    /// Since when neither those nor what it has applied have grown, on the monotonic clock.
+    /// Since when neither `received` nor the applied index has grown, on the monotonic clock.
     package var stalledSince: Duration?
-    /// How often in a row it was restarted because it hung, and has not served since.
-    package var vainRestarts: Int
-    /// When it ended as it had been asked to, on the monotonic clock, if it has not served since.
+    /// Consecutive restarts for being unresponsive after which the member has not served.
+    package var failedRestarts: Int
+    /// When it exited on request, on the monotonic clock; nil if it has served since.
     package var stoppedAt: Duration?
-    /// It was asked to end and has not done so yet.
+    /// It was asked to stop and has not exited yet.
     package var isStopping: Bool
-    /// When it was killed for not doing so, on the monotonic clock.
+    /// When it was killed for not stopping in time, on the monotonic clock.
     package var killedAt: Duration?
-    /// How often within five minutes its log took over a second to be on disk.
+    /// The number of WAL syncs in the last five minutes that took over a second.
     package var slowSyncs: Int
-    /// Times that this operator started the member again.
+    /// How many times this operator has restarted the member.
     package var restarts: Int
 
     package init(
@@ -56,31 +59,31 @@ package struct MemberObservation: Hashable, Sendable {
         self.exits = ExitHistory()
         self.failures = 0
         self.hasServed = false
-        self.vainRestarts = 0
+        self.failedRestarts = 0
         self.isStopping = false
         self.slowSyncs = 0
         self.restarts = 0
     }
 
-    package var wasRestartedInVain: Bool { vainRestarts > 0 }
+    package var hasFailedRestart: Bool { failedRestarts > 0 }
 }
 
-/// What a member's data directory is (safety rule 5). Only `damaged` and `gone` mean lost data:
-/// they need positive evidence; whatever cannot be told is `unknown`.
+/// The state of a member's data directory (safety rule 5). Only `damaged` and `gone` mean data
+/// loss, and they need positive evidence; anything uncertain is `unknown`.
 package enum DirectoryState: Hashable, Sendable {
-    /// A write-ahead log is there, and the identity is the member's.
+    /// It has a WAL and the member's identity.
     case intact
-    /// Nothing has been written by the member; the identity, if there is one, is the member's.
+    /// The member has written nothing. The identity, if there is one, is the member's.
     case empty
     /// The member itself found its files corrupt.
     case damaged(String)
-    /// The directory's parent is there with its sentinel, the entry is not.
+    /// The directory is missing, although its parent exists and has its sentinel file.
     case gone
-    /// What is in its place is the directory of another member of this cluster.
+    /// The path holds the directory of another member of this cluster.
     case misplaced(owner: String)
-    /// Its place is free, and its directory was put aside to be moved there.
+    /// The path is free, and the member's directory was moved aside and is yet to be moved back.
     case aside
-    /// The files belong to another cluster or member, or nobody knows to whom.
+    /// The files belong to another cluster or member, or their owner is unknown.
     case foreign(String)
     /// It cannot be read: a lost mount, permissions, an I/O error.
     case unknown(String)
@@ -108,36 +111,38 @@ package struct WALEnd: Hashable, Sendable, CustomStringConvertible {
     package var description: String { "index \(index) of term \(term)" }
 }
 
-/// What runs for a member.
+/// The state of a member's process.
 package enum ProcessState: Hashable, Sendable {
     case none
-    /// The member's own process, started or adopted; `since` on the monotonic clock.
+    /// The member's own process, started or reattached. `since` is on the monotonic clock.
     case running(processID: Int32, since: Duration)
-    /// A process that is not ours uses the member's data directory.
+    /// A process that the operator does not manage uses the member's data directory.
     case foreign(String)
-    /// Somebody else's, as it should be: a member of a cluster that is taken over. It is asked how
-    /// it is, and neither started nor stopped.
+    /// A member of an adopted cluster, which is expected to run outside the operator. It is probed,
+    /// but never started or stopped.
     case adopted
 }
 
-/// What asking a member gave.
+/// The result of probing a member.
 package struct Probe: Hashable, Sendable {
-    /// A failed probe is not a dead member (safety rule 16), so the ways to fail are kept apart.
+    /// A failed probe does not prove that a member is dead (safety rule 16), so the kinds of
+    /// failure are distinguished.
     package enum Verdict: String, Hashable, Sendable, CaseIterable {
         case serving
         case servingWithAlarm
-        /// It answers and knows no leader.
+        /// The member responds but has no leader.
         case noLeader
-        /// It answers and does not let us in.
-        case refusedMe
+        /// The member responds but denies the operator access.
+        case denied
         case unreachable
-        /// There is no process to ask.
+        /// There is no process to probe.
         case exited
         case unknown
     }
 
     package var verdict: Verdict
-    /// Ids are lower-case hexadecimal; nil is what the member did not tell.
+    /// Lower-case hexadecimal. This and the other optional fields are nil if the member did not
+    /// report them.
     package var clusterID: String?
     package var memberID: EtcdMemberID?
     package var leaderID: EtcdMemberID?
@@ -146,16 +151,16 @@ package struct Probe: Hashable, Sendable {
     package var dbSizeInUse: Int64?
     package var version: String?
     package var isLearner: Bool
-    /// Of one that does not answer: its port takes connections, or the system says that nobody
-    /// listens there.
+    /// For a member that does not respond: its port accepts or actively refuses connections, so the
+    /// network path works.
     package var isWithinReach = false
-    /// It has asked who the operator is, as after `etcdctl auth enable`.
+    /// The member has required authentication, as after `etcdctl auth enable`.
     package var hasUsers = false
-    /// The term in which that leader leads.
+    /// The Raft term of `leaderID`.
     package var term: UInt64?
     /// Index of the last applied log entry.
     package var appliedIndex: UInt64?
-    /// Alarms, or why the probe failed; empty when there is nothing to say.
+    /// The alarms, or why the probe failed; empty otherwise.
     package var message: String
 
     package init(_ verdict: Verdict, message: String = "") {
@@ -175,17 +180,17 @@ extension MemberObservation {
         }
     }
 
-    /// It runs, and its log or its database is not on the disk. One that starts makes its database
-    /// before it answers.
+    /// The member is running, but its WAL or database is not on disk. A starting member creates its
+    /// database before it responds, so only a member that responded can have lost it.
     package var runsWithoutFiles: Bool {
         let hasLostDatabase = lacksDatabase && probe.memberID != nil
         return isRunning && (directory == .gone || directory == .empty || hasLostDatabase)
     }
 
-    /// It can be started and stopped.
+    /// The operator can start and stop it.
     package var isOwn: Bool { process != .adopted }
 
-    /// It does not run, and its data is proven damaged or gone.
+    /// It is not running, and its data is proven damaged or gone.
     package var hasLostData: Bool {
         if isRunning { return false }
         if case .damaged = directory { return true }

@@ -1,79 +1,80 @@
 package import ClusterAPI
 
-/// Everything that one pass of the operator knows about one cluster, read before anything is
-/// decided. The planner sees nothing else: the same observation always gives the same plan.
+/// The observed state of one cluster, read before anything is decided. It is the planner's only
+/// input, so the same observation always gives the same plan.
 package struct Observation: Hashable, Sendable {
     package var name: ClusterName
-    /// The last accepted spec; it stays when the file with it vanishes or breaks.
+    /// The last accepted spec. It is kept when its file disappears or becomes invalid.
     package var spec: ClusterSpec
     package var generation: Int64
     package var record: RecordState
-    /// In the order of their ordinals; one for each member of the record.
+    /// One for each member of the record, ordered by ordinal.
     package var members: [MemberObservation]
-    /// What exists of this cluster beside its record: directories, trash, processes.
+    /// Traces of the cluster other than its record: directories, trash, processes.
     package var leftovers: [String]
-    /// Who uses data of the cluster's that no member has, and where: what was put away, or a copy.
+    /// Processes that use cluster data that belongs to no member, such as trash or a copy, with the
+    /// paths.
     package var strays: [String] = []
-    /// A record put together from what the members' directories say, when the record itself is
-    /// lost and they agree.
+    /// The record rebuilt from the copies in the members' directories, if it is lost and they
+    /// agree.
     package var rebuilt: ClusterRecord?
-    /// The member list as a quorum of the cluster confirmed it; nil when none did.
+    /// The member list as confirmed by a quorum; nil if none confirmed it.
     package var memberList: MemberList?
-    /// The member list as one has it that knows no leader; nil while a quorum confirms one.
+    /// The local list of a member without a leader; nil while a quorum confirms a list.
     package var leaderlessList: MemberList?
-    /// What voters of somebody else's have answered, by their ids.
-    package var strangerProbes: [EtcdMemberID: Probe] = [:]
-    /// Where.
-    package var strangerURLs: [EtcdMemberID: String] = [:]
-    /// Raised alarms, as a member that serves lists them.
+    /// The probes of the unmanaged voters that responded.
+    package var unmanagedProbes: [EtcdMemberID: Probe] = [:]
+    /// The URLs at which those unmanaged voters responded.
+    package var unmanagedURLs: [EtcdMemberID: String] = [:]
+    /// The active alarms, as listed by healthy members.
     package var alarms: [Alarm]
-    /// When the newest alarm CORRUPT was first seen, on the monotonic clock.
+    /// When the newest CORRUPT alarm was first observed, on the monotonic clock.
     package var alarmedAt = Duration.zero
-    /// The last comparisons of the members' data, oldest first, at most two.
+    /// The last two hash comparisons at most, oldest first.
     package var comparisons: [HashComparison]
-    /// When the data was compared last, or the operator began to watch, or a member joined.
+    /// When hashes were last compared, the operator began to watch the cluster, or a member joined.
     package var comparedAt: Duration
-    /// What was done about the lack of space since it was found.
-    package var spaceWork: SpaceWork
-    /// Names of members whose databases are to be rewritten, as the schedule says.
+    /// What has been done about the current NOSPACE alarm.
+    package var quotaRemediation: QuotaRemediation
+    /// The names of the members that are due for scheduled defragmentation.
     package var defragmentDue: Set<String>
-    /// Whom the cluster lists and the record does not have: since when, on the monotonic clock, by
-    /// id.
-    package var strangers: [EtcdMemberID: Duration]
-    /// Since when a majority's data is known to be lost, on the monotonic clock.
+    /// When each listed member that is not in the record was first observed, on the monotonic
+    /// clock.
+    package var unmanagedSince: [EtcdMemberID: Duration]
+    /// When a majority's data was first known to be lost, on the monotonic clock.
     package var quorumLostSince: Duration?
-    /// How leaders lost their office within the last five minutes, oldest first.
+    /// Leadership losses in the last five minutes, oldest first.
     package var leaderLosses: [LeaderLoss]
-    /// When the operator itself moved the leadership last, on the monotonic clock.
+    /// When the operator last transferred leadership, on the monotonic clock.
     package var leaderMovedAt: Duration?
-    /// Nil when it cannot be told.
+    /// The state directory's volume; nil if its free space is unknown.
     package var space: DiskSpace?
-    /// The same of other disks that members store on, or may.
+    /// The other volumes that hold member data, or may come to.
     package var disks: [DiskSpace] = []
-    /// Since when a quorum has served without a break, on the monotonic clock; nil while none does.
+    /// Since when a quorum has served continuously, on the monotonic clock; nil while none does.
     package var quorumSince: Duration?
     package var fleet: FleetObservation
-    /// Nil where the spec names no store.
+    /// Nil if the spec has no backup store.
     package var backups: BackupObservation?
-    /// The names of the `EtcdBackup`s that files declare for it.
+    /// The names of the `EtcdBackup` resources declared for this cluster.
     package var backupRequests: [String] = []
     /// Warnings about the declared spec. They are only reported, and never affect the plan.
     package var specWarnings: [String] = []
-    /// How far the fetching of a restore's snapshot is; nil while nobody fetches one.
+    /// The progress of fetching a restore's snapshot; nil if no fetch is running.
     package var fetching: String?
-    /// What was fetched for a restore; nil: nothing.
+    /// The result of the last fetch for a restore, if any.
     package var prepared: PreparedRestore?
     /// Embedded members serve data that has authentication enabled; nil if unknown.
     package var isAuthenticationIgnored: Bool?
-    /// A step that was begun and goes on beside the passes.
-    package var underWay: Step?
-    /// Why the machine's processes could not be listed; nil when they could.
+    /// The step that is running in the background, across reconciles.
+    package var runningStep: Step?
+    /// Why the machine's processes could not be listed; nil if they could.
     package var processesUnknown: String?
     /// Set while no spec declares the cluster.
     package var missing: SpecMissing?
-    /// What is wrong with the file that declares the cluster, when its present text is refused.
+    /// Why the current contents of the cluster's spec file were rejected.
     package var rejected: String?
-    /// Why nobody can tell whether a file declares the cluster; nil when the place can be read.
+    /// Why the spec source cannot be read, which leaves it unknown whether the cluster is declared.
     package var outOfReach: String?
     package var now: Instant
 
@@ -87,9 +88,9 @@ package struct Observation: Hashable, Sendable {
         self.alarms = []
         self.comparisons = []
         self.comparedAt = now.monotonic
-        self.spaceWork = SpaceWork()
+        self.quotaRemediation = QuotaRemediation()
         self.defragmentDue = []
-        self.strangers = [:]
+        self.unmanagedSince = [:]
         self.leaderLosses = []
         self.fleet = FleetObservation()
         self.now = now
@@ -101,8 +102,8 @@ extension Observation {
         members.first { $0.name == name }
     }
 
-    /// Members that serve this cluster. What listens on a member's port and answers for another
-    /// has no say in anything.
+    /// The members that serve this cluster. A process that listens on a member's port but reports
+    /// another cluster ID is ignored.
     package var serving: [MemberObservation] {
         guard case .read(let record) = record else { return [] }
         return members.filter { $0.probe.isServing && $0.probe.clusterID == record.clusterID }
@@ -116,21 +117,21 @@ extension Observation {
         return memberList
     }
 
-    /// The ids of somebody else's voters that serve.
-    package var servingStrangers: Set<EtcdMemberID> {
-        Set(strangerProbes.filter { $0.value.isServing && !$0.value.isLearner }.keys)
+    /// The IDs of the unmanaged voters that serve.
+    package var servingUnmanagedIDs: Set<EtcdMemberID> {
+        Set(unmanagedProbes.filter { $0.value.isServing && !$0.value.isLearner }.keys)
     }
 
-    /// Why some member does not let the operator in, and what helps; nil where all do.
+    /// Why a member denies the operator access, and what to do; nil if none does.
     var refusal: String? {
-        members.first { $0.probe.verdict == .refusedMe }.map { member in
+        members.first { $0.probe.verdict == .denied }.map { member in
             "\(member.name) denied the operator access (\(member.probe.message)): check that "
                 + "spec.auth.credentialsFile names a user with the root role"
         }
     }
 
-    /// The id of the leader: who says so of itself, else whom other voters name; nil when nobody
-    /// does.
+    /// The voter that reports itself as the leader, or else the leader that other voters report;
+    /// nil if no voter reports one.
     package var leaderID: EtcdMemberID? {
         let named = serving.filter { $0.probe.leaderID != nil && !$0.probe.isLearner }
         let leader = named.first { $0.probe.leaderID == $0.probe.memberID }
@@ -138,9 +139,9 @@ extension Observation {
     }
 }
 
-/// One moment on both clocks.
+/// A point in time on both the monotonic and the wall clock.
 package struct Instant: Hashable, Sendable {
-    /// Since some fixed moment before the operator started; never goes back.
+    /// The time since a fixed point before the operator started. It never decreases.
     package var monotonic: Duration
     package var wall: Timestamp
 
@@ -150,21 +151,21 @@ package struct Instant: Hashable, Sendable {
     }
 }
 
-/// What reading `cluster.json` gave.
+/// The result of reading `cluster.json`.
 package enum RecordState: Hashable, Sendable {
     case absent
     case read(ClusterRecord)
-    /// It exists and cannot be used: damaged, of a newer version, unreadable.
+    /// The file exists but is damaged, unreadable or from a newer version.
     case unusable(String)
 }
 
 /// No file declares the cluster any more.
 package struct SpecMissing: Hashable, Sendable {
-    /// For how long, on the monotonic clock.
+    /// How long the spec has been missing, on the monotonic clock.
     package var lasting: Duration
-    /// The place it was read from is watched, is the same directory as before, and can be read.
+    /// The spec's directory is watched and readable, and is the same directory as before.
     package var sourceReadable: Bool
-    /// How many clusters vanished within the same ten minutes, this one counted.
+    /// How many specs disappeared within the same ten minutes, including this one.
     package var vanishedTogether: Int
 
     package init(lasting: Duration, sourceReadable: Bool, vanishedTogether: Int) {
@@ -220,7 +221,7 @@ package struct MemberList: Hashable, Sendable {
     }
 }
 
-/// An alarm of etcd's.
+/// An etcd alarm.
 package struct Alarm: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable {
         case noSpace = "NOSPACE"
@@ -228,7 +229,7 @@ package struct Alarm: Hashable, Sendable {
     }
 
     package var kind: Kind
-    /// Lower-case hexadecimal; etcd also raises alarms for the id 0.
+    /// May be 0: etcd also raises alarms that belong to no member.
     package var memberID: EtcdMemberID
 
     package init(_ kind: Kind, memberID: EtcdMemberID) {
@@ -237,12 +238,11 @@ package struct Alarm: Hashable, Sendable {
     }
 }
 
-/// What was done since the cluster said that it is out of space.
-package struct SpaceWork: Hashable, Sendable {
-    /// The last compaction: the revision up to which history was dropped, and when, on the
-    /// monotonic clock.
+/// The compaction and defragmentations done since the NOSPACE alarm was raised.
+package struct QuotaRemediation: Hashable, Sendable {
+    /// The revision of the last compaction, and its time on the monotonic clock.
     package var compaction: Compaction?
-    /// Names of the members that were defragmented since.
+    /// The names of the members defragmented since that compaction.
     package var defragmented: Set<String> = []
 
     package struct Compaction: Hashable, Sendable {
@@ -258,13 +258,14 @@ package struct SpaceWork: Hashable, Sendable {
     package init() {}
 }
 
-/// What the operator knows of all its clusters together.
+/// The observed state of all of the operator's clusters together.
 package struct FleetObservation: Hashable, Sendable {
-    /// Why the operator does not believe its own probes now (safety rule 16); nil when it does.
+    /// Why the operator currently distrusts its own probes (safety rule 16); nil if it trusts them.
     package var suspicion: String?
-    /// Other clusters in which a member is being replaced.
+    /// The number of other clusters that are replacing a member.
     package var replacing = 0
-    /// Copying a member's data takes disk and network from all others of the machine.
+    /// Replacements are limited because copying data takes disk and network bandwidth from every
+    /// other cluster on the machine.
     package static let mostReplacing = 2
 
     package init() {}

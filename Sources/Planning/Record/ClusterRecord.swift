@@ -1,16 +1,16 @@
 package import ClusterAPI
 
-/// What was decided once about a cluster and must never be decided again: `cluster.json`.
+/// The decisions about a cluster that must never be made twice, stored as `cluster.json`.
 ///
-/// It goes `planned -> started -> bootstrapped` (safety rule 11). `started` is on disk before the
-/// first process of the cluster is, so whoever finds `started` knows that data may exist.
+/// The phase advances `planned -> started -> bootstrapped` (safety rule 11). `started` is persisted
+/// before the first process starts, so from that phase on data may exist.
 package struct ClusterRecord: Hashable, Sendable, Codable {
     package enum Phase: String, Hashable, Sendable, Codable, Comparable, CaseIterable {
         /// Names, ports and the token are chosen; nothing has run.
         case planned
-        /// Members may have run; their logs are expected from now on.
+        /// Members may have run, so their WALs may exist.
         case started
-        /// The cluster has served with every member's log in place; endpoints are public.
+        /// The cluster has served and every member has a WAL. The endpoints are published.
         case bootstrapped
 
         package static func < (left: Phase, right: Phase) -> Bool {
@@ -18,7 +18,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         }
     }
 
-    /// What the user wants of the processes, whatever the spec says (safety rule 14).
+    /// The state that the user requested by command, which overrides the spec (safety rule 14).
     package enum Desired: String, Hashable, Sendable, Codable {
         case up
         case down
@@ -28,61 +28,74 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 
     package var namespace: String
     package var name: String
-    /// Tells this cluster from every other that had or will have its name.
+    /// Distinguishes this cluster from earlier and later ones with the same name.
     package var uid: String
-    /// Counts the times the cluster was built anew from a backup or a survivor, from 1.
+    /// Starts at 1, and increases each time the cluster is rebuilt from a backup or a survivor.
     package var incarnation: Int
     package var phase: Phase
     package private(set) var desired: Desired
-    /// What that was when the cluster was to be deleted; nil: it never was.
+    /// The value of `desired` before deletion was requested; nil if it never was.
     package private(set) var desiredBefore: Desired?
     /// The value of `--initial-cluster-token`.
     package var token: String
-    /// etcd's cluster id, computed beforehand from token and peer URLs; lower-case hexadecimal.
+    /// etcd's cluster ID in lower-case hexadecimal, computed in advance from the token and peer
+    /// URLs.
     package var clusterID: String
     package var members: [Member]
-    /// The ordinal that the next member gets; ordinals are never used twice.
+    /// The ordinal of the next member. Ordinals are never reused.
     package var nextOrdinal: Int
-    /// Members that have left, the newest last: their ids never come back (safety rule 6), and
-    /// they show how often members were replaced (safety rule 15).
+    /// Removed members, newest last. They keep IDs from being reused (safety rule 6), and show how
+    /// often members were replaced (safety rule 15).
     package private(set) var departed: [Departed]
-    /// Voters that somebody else has added, as was seen last; nil: none.
-    package var strangers: [Stranger]?
-    /// Set while the cluster is built anew.
+    /// The voters added outside the operator, as last observed; nil if there are none.
+    package var unmanagedVoters: [UnmanagedVoter]?
+    /// Set while the cluster is being rebuilt.
     package var recovery: Recovery?
-    /// Every restore that was ever begun, oldest first; nil: none.
+    /// Every restore ever started, oldest first; nil if there are none.
     package var restores: [RestoreRecord]?
-    /// What the last recovery, or restore after a total loss, has lost; nil if there was none.
+    /// The data lost by the last recovery, or restore after a total loss; nil if there was none.
     package var lastDataLoss: DataLossStatus?
-    /// The uids of clusters that had this name here before it and were deleted, or that it has gone
-    /// on from; nil: none. Whoever gets the name next does not begin with their backups.
+    /// The UIDs of earlier clusters with this name that were deleted here, or that this one was
+    /// restored from; nil if there are none. The next cluster with this name does not start from
+    /// their backups.
     package var predecessors: [String]?
-    /// Set while not every member is launched as is wanted.
+    /// Set until every member has the desired configuration.
     package var rollout: Rollout?
-    /// What holds where the spec says nothing, for ever: the defaults of the version that accepted
-    /// the cluster first. Another version's would restart every member (safety rule 35). Nil in
-    /// records that were written before they were kept.
+    /// The defaults of the operator version that first accepted the cluster. They are pinned
+    /// because another version's defaults would restart every member (safety rule 35). Nil in
+    /// records written before this field existed.
     package var defaults: Shared<EtcdCluster>?
     /// The last accepted resource, complete with its defaults.
     @Shared package var accepted: EtcdCluster
-    /// The resource with which the members were launched, but for what a roll-out has changed.
+    /// The resource that the members were configured from, apart from changes by a rollout in
+    /// progress.
     @Shared package var applied: EtcdCluster
     /// The file that declared the cluster.
     package var source: String
-    /// The folder in which that file was, to know it again (safety rule 10).
+    /// Identifies the directory of `source`, so that a different one at the same path is noticed
+    /// (safety rule 10).
     package var sourceFolder: FileIdentity?
 
-    /// Where a member listens: one of the pairs of ports in a block. Who leaves gives it back, and
-    /// they take turns.
+    /// Must list every stored property: an optional one that is missing here is silently not saved.
+    private enum CodingKeys: String, CodingKey {
+        case namespace, name, uid, incarnation, phase, desired, desiredBefore, token, clusterID
+        case members, nextOrdinal, departed
+        case unmanagedVoters = "strangers"
+        case recovery, restores, lastDataLoss, predecessors, rollout, defaults, accepted, applied
+        case source, sourceFolder
+    }
+
+    /// A member's address and its pair of ports within a block. A removed member frees its slot,
+    /// and free slots are reused in rotation.
     package struct Slot: Hashable, Sendable, Codable {
         /// The IP address or host name.
         package let address: String
         /// The first port of the block.
         package let block: Int
-        /// Which pair it is, from 0.
+        /// The index of the pair in the block, from 0.
         package let number: Int
 
-        /// The pairs in a block: room for nine members and one that replaces another.
+        /// The number of pairs in a block: enough for nine members and one replacement.
         package static let count = 10
 
         package init(address: String, block: Int, number: Int) {
@@ -101,30 +114,32 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         package let name: String
         package let ordinal: Int
         package let slot: Slot
-        /// etcd's member id in lower-case hexadecimal: computed beforehand for the first members,
-        /// and for others known, and written down, once the cluster has added them.
+        /// Computed in advance for the initial members. For later ones it is recorded once the
+        /// cluster has added them.
         package var id: EtcdMemberID?
-        /// It has a vote, as far as is known. False of one that joins until it is promoted.
+        /// Whether the member is known to vote. False for a joining member until it is promoted.
         package var isVoter: Bool
-        /// Set when it is on its way out, before anything is done about that.
+        /// Set when the member is marked for removal, before any step of the removal.
         package var departure: Departure?
-        /// A process was, or may have been, started for it. On disk before the process is.
+        /// A process was, or may have been, started for the member. Persisted before the start.
         package var launched: Bool
-        /// Its log was seen. From then on an empty directory is a lost one.
+        /// The member's WAL has been observed. From then on an empty directory means data loss.
         package var hasLog: Bool
-        /// How it was started last, or is about to be; only a roll-out changes it (safety rule 35).
+        /// The configuration of the last or imminent start. Only a rollout changes it (safety rule
+        /// 35).
         package var launch: LaunchRecord?
-        /// How it is to be started the next time; nil: as the last time.
+        /// The configuration for the next start; nil to keep `launch`.
         package var next: LaunchRecord?
-        /// How it ran well before `launch`, as long as that has not proven itself.
+        /// The last working configuration, kept while `launch` is on probation.
         package var lastGood: LaunchRecord?
-        /// The folder of `spec.storage.paths` below which its files are; nil: the state directory.
+        /// The entry of `spec.storage.paths` that holds the member's files; nil for the state
+        /// directory.
         package let disk: String?
-        /// Set of a member that somebody else has started, and whose place another takes: where it
-        /// listens. Its slot waits for that other one, and nobody listens there.
+        /// The address of an adopted member, which runs outside the operator until it is replaced.
+        /// Its slot is unused, and reserved for the replacement.
         package private(set) var adopted: Address?
 
-        /// Where a member that somebody else has started is reached.
+        /// The URLs of an adopted member.
         package struct Address: Hashable, Sendable, Codable {
             package let clientURL: String
             package let peerURL: String
@@ -190,21 +205,20 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         place(in: slots)
     }
 
-    /// Something else is wanted from now on. A deletion can be given up until all was moved.
+    /// Sets the desired state. A deletion can be cancelled until all files have been moved.
     package mutating func want(_ desired: Desired) {
         if desired == .deleted, self.desired != .deleted { desiredBefore = self.desired }
         self.desired = desired
     }
 
-    /// Keeps the defaults of this version, unless there are others.
+    /// Pins this version's defaults, unless the record already has some.
     package mutating func latchDefaults() {
         guard defaults == nil else { return }
         let nothing = EtcdCluster(metadata: Metadata(name: name, namespace: namespace))
         defaults = Shared(wrappedValue: nothing)
     }
 
-    /// Gives the cluster its ports, and by that its ids and members: only while nothing was
-    /// started.
+    /// Assigns the slots, which determine the IDs and members. Allowed only in the phase `planned`.
     package mutating func place(in slots: [Slot]) {
         guard phase == .planned else { fatalError("\(name) has started; its ids must stay") }
         let identity = ExpectedIdentity(peerURLs: slots.map(\.peerURL), token: token)
@@ -225,12 +239,12 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 }
 
 extension ClusterRecord {
-    /// Members of somebody else's take part, until each has been changed for one of ours.
+    /// True until every adopted member has been replaced by a managed one.
     package var isAdopting: Bool { members.contains { $0.adopted != nil } }
 
-    /// Takes in the members of a cluster that serves already, in the slots that were chosen.
+    /// Records the members of a running cluster in the slots already allocated.
     ///
-    /// - Parameter addresses: Where they listen, in the order of the list.
+    /// - Parameter addresses: The members' URLs, in the order of the list.
     package mutating func adopt(_ list: MemberList, at addresses: [Member.Address]) {
         phase = .bootstrapped
         clusterID = list.clusterID
@@ -249,18 +263,19 @@ extension ClusterRecord {
     }
 }
 
-/// The program and the arguments of a member, pinned.
+/// A member's pinned binary and arguments.
 ///
-/// Where the state directory is belongs to each start and is not in it, so that a directory that is
-/// moved or copied starts its own programs on its own data.
+/// The path of the state directory is supplied at each start instead, so that a moved or copied
+/// state directory runs its own binaries on its own data.
 package struct LaunchRecord: Hashable, Sendable, Codable {
-    /// The operator's own copy of the program, below `<state-dir>/bin`.
+    /// The operator's own copy of the binary, below `<state-dir>/bin`.
     package var program: String
     /// SHA-256 of that copy, lower-case hexadecimal.
     package var sha256: String
     /// All but `--data-dir` and `--initial-cluster-state`, which are added at each start.
     package var arguments: [String]
-    /// `spec.restartedAt` by which it was made: another one makes another record, and so a restart.
+    /// The `spec.restartedAt` that this was created from. A new value changes the record, and so
+    /// causes a restart.
     package var restartedAt: String?
 
     package init(
@@ -279,7 +294,7 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
 extension ClusterRecord {
     package var cluster: ClusterName { ClusterName(namespace: namespace, name: name) }
 
-    /// This life of the cluster, as its folder in a store is named.
+    /// The name of this incarnation's directory in a backup store.
     package var lineage: String { "\(uid)-\(incarnation)" }
 
     package func member(_ name: String) -> Member? {
@@ -288,39 +303,39 @@ extension ClusterRecord {
 
     package var slots: [Slot] { members.map(\.slot) }
 
-    /// The slots that no member has, the longest unused first: a lagging member may still know a
-    /// removed one by its address.
+    /// The free slots, least recently used first: a lagging member may still associate an address
+    /// with a removed member.
     package func free(_ candidates: [Slot]) -> [Slot] {
         func lastUse(_ slot: Slot) -> Int { departed.lastIndex { $0.slot == slot } ?? -1 }
         return candidates.filter { !slots.contains($0) }
             .sorted { (lastUse($0), $0.number) < (lastUse($1), $1.number) }
     }
 
-    /// The block that the cluster's ports are taken from where its spec leaves that to the
-    /// operator: while it moves from one to another, the one that it comes from.
+    /// The port block to use if the spec leaves the choice to the operator. During a move between
+    /// blocks, this is the old one.
     package var block: Int { members.first?.slot.block ?? 0 }
 
-    /// The members whose votes count in etcd, as far as is known: one that leaves votes until it is
-    /// off the list.
+    /// The members known to vote in etcd. One marked for removal votes until it is off the member
+    /// list.
     package var voters: [Member] {
         members.filter { $0.isVoter && $0.departure?.unlistedAt == nil }
     }
 
-    /// The members that shall stay.
+    /// The members that are not marked for removal.
     package var staying: [Member] { members.filter { $0.departure == nil } }
 
-    /// Where one more member stores: the folder with the fewest, so that a disk that is lost takes
-    /// as few as can be with it.
+    /// The storage path for a new member: the one with the fewest members, so that losing a disk
+    /// loses as few as possible.
     ///
-    /// - Parameter missing: Folders that are not there; they are taken only where all are missing.
+    /// - Parameter missing: Paths that do not exist. They are chosen only if all paths are missing.
     package func nextDisk(of spec: ClusterSpec, without missing: [String] = []) -> String? {
         func use(_ folder: String) -> Int { members.count { $0.disk == folder } }
         let there = spec.storage.paths.filter { !missing.contains($0) }
         return (there.isEmpty ? spec.storage.paths : there).min { use($0) < use($1) }
     }
 
-    /// Takes in one more member, which joins the running cluster as a learner.
-    package mutating func enlist(in slot: Slot, on disk: String? = nil) {
+    /// Records a new member, which will join the running cluster as a learner.
+    package mutating func allocateMember(in slot: Slot, on disk: String? = nil) {
         members.append(
             Member(
                 name: "\(name)-\(nextOrdinal)",
@@ -334,7 +349,7 @@ extension ClusterRecord {
         nextOrdinal += 1
     }
 
-    /// These count as voters from now on, whatever the record said of them.
+    /// Records these members as voters, regardless of their previous state.
     package mutating func keepVotes(of names: [String]) {
         for name in names {
             update(name) { member in
@@ -344,7 +359,7 @@ extension ClusterRecord {
         }
     }
 
-    /// No member that joins gets one of these names.
+    /// Advances `nextOrdinal` so that no new member gets one of these names.
     package mutating func passOver(_ names: [String]) {
         for other in names {
             guard other.hasPrefix("\(name)-"), let used = Int(other.dropFirst(name.count + 1)),
@@ -354,7 +369,7 @@ extension ClusterRecord {
         }
     }
 
-    /// The member has left, and its files are out of the way.
+    /// Drops a member that has been removed and whose files have been moved to the trash.
     package mutating func forget(_ name: String) {
         guard let member = member(name) else { return }
         members.removeAll { $0.name == name }
@@ -380,7 +395,7 @@ extension ClusterRecord {
         change(&members[index])
     }
 
-    /// Why the record cannot be one that this program wrote; nil when it can.
+    /// Why the operator cannot have written this record; nil if it is valid.
     package var flaw: String? {
         if members.isEmpty { return "it lists no members" }
         if Set(members.map(\.name)).count != members.count {

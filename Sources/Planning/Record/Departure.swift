@@ -1,30 +1,30 @@
 package import ClusterAPI
 
-/// Why a member leaves its cluster, and since when it does.
+/// Why and when a member was marked for removal.
 package struct Departure: Hashable, Sendable, Codable {
     package enum Cause: String, Hashable, Sendable, Codable {
-        /// Fewer members are wanted.
+        /// The spec asks for fewer members.
         case scaledDown
         case dataLost
         case dataDamaged
-        /// Its data differs from what the majority has.
+        /// Its data differs from the majority's.
         case dataDiffers
         /// It has not served for too long.
         case unhealthy
-        /// Somebody else took it off the cluster's member list.
+        /// It was removed from the member list outside the operator.
         case removed
         /// As a learner it made no progress.
         case fellBehind
 
-        /// Another member shall take the place.
+        /// The member is to be replaced.
         fileprivate var isFinal: Bool { self != .scaledDown }
     }
 
     package var cause: Cause
-    /// For people.
+    /// A human-readable explanation.
     package var why: String
     package var at: Timestamp
-    /// When the cluster had taken it off its list; nil while it may be listed.
+    /// When it was removed from the member list; nil while it may still be listed.
     package var unlistedAt: Timestamp?
 
     package init(_ cause: Cause, _ why: String, at: Timestamp, unlistedAt: Timestamp? = nil) {
@@ -34,21 +34,21 @@ package struct Departure: Hashable, Sendable, Codable {
         self.unlistedAt = unlistedAt
     }
 
-    /// The member is given up; it is started again only where no quorum does without it.
+    /// The member is being replaced. It is started again only if a quorum needs it.
     package var isFinal: Bool { cause.isFinal }
 }
 
-/// A member that is no more.
+/// A removed member.
 package struct Departed: Hashable, Sendable, Codable {
     package var member: String
-    /// Nil when the cluster had never added it.
+    /// Nil if the cluster never added it.
     package var id: EtcdMemberID?
     package var wasVoter: Bool
     package var cause: Departure.Cause
     package var at: Timestamp
-    /// The ordinal of the member that came next, or will.
+    /// The ordinal of the next member allocated after the removal.
     package var successor: Int?
-    /// Where it listened; nil in records of before that was kept.
+    /// Its slot; nil in records written before this field existed.
     package var slot: ClusterRecord.Slot?
 
     package init(
@@ -73,33 +73,33 @@ package struct Departed: Hashable, Sendable, Codable {
 extension ClusterRecord {
     private static let secondsBetweenReplacements: Int64 = 3600
 
-    /// The last voter that was given up within the last hour; while there is one no other is
-    /// (safety rule 15). Whom somebody else removed was no choice of ours.
-    package func replacedLately(at now: Timestamp) -> Departed? {
-        givenUpLately(at: now).last { $0.wasVoter && $0.cause != .removed }
+    /// The last voter replaced within the past hour. While there is one, no other voter is replaced
+    /// (safety rule 15). A removal outside the operator does not count, since the operator did not
+    /// decide it.
+    package func recentVoterReplacement(at now: Timestamp) -> Departed? {
+        recentReplacements(at: now).last { $0.wasVoter && $0.cause != .removed }
     }
 
-    /// The members that were given up within the last hour.
-    func givenUpLately(at now: Timestamp) -> [Departed] {
+    /// The removed members that were marked for replacement within the past hour.
+    func recentReplacements(at now: Timestamp) -> [Departed] {
         departed.filter { departed in
-            // A clock that was put back shall not forbid anything for long.
+            // Ignore future times, so that a clock set back does not block replacements for long.
             let seconds = now.seconds - departed.at.seconds
             return departed.cause != .scaledDown
                 && (0..<ClusterRecord.secondsBetweenReplacements).contains(seconds)
         }
     }
 
-    /// A member was given up, and the one that comes for it has no vote yet.
+    /// A member is marked for replacement, or a replacement does not vote yet.
     package var isReplacing: Bool {
         members.contains { $0.departure?.isFinal == true || !$0.isVoter && isSuccessor($0.ordinal) }
     }
 
-    /// True when the member with this ordinal takes the place of a voter that was given up; false
-    /// when it makes the cluster larger.
+    /// True if the member with this ordinal replaces a voter; false if it scales the cluster up.
     func isSuccessor(_ ordinal: Int) -> Bool {
         departed.contains { departed in
             guard departed.successor == ordinal, departed.cause.isFinal else { return false }
-            // A learner that was given up: for whom had it come?
+            // A replaced learner counts only if it was itself replacing a voter.
             return departed.wasVoter || departed.ordinal < ordinal && isSuccessor(departed.ordinal)
         }
     }

@@ -1,21 +1,21 @@
 package import ClusterAPI
 
-/// A change of how members are launched, from the moment it is decided until every member has it:
-/// part of `cluster.json`.
+/// A change of the members' configuration, from its start until every member has it. Part of
+/// `cluster.json`.
 ///
-/// One member after the other gets a new launch record (`Member.next`), is stopped, and started
-/// with it; the old one stays (`Member.lastGood`) until the new one has proven itself (safety rule
-/// 15). Whoever dies on the way leaves a record from which the next pass goes on.
+/// One member at a time gets a new configuration (`Member.next`) and is restarted with it. The old
+/// one is kept (`Member.lastGood`) until the new one has passed probation (safety rule 15). If the
+/// operator dies at any point, the next reconcile resumes from the record.
 package struct Rollout: Hashable, Sendable, Codable {
-    /// What members are launched with from now on. Not always what is wanted in the end: see
-    /// `ClusterRecord.target(for:)`.
+    /// The resource that members are configured from. It may be an intermediate step toward `goal`:
+    /// see `ClusterRecord.target(for:)`.
     @Shared package var target: EtcdCluster
-    /// What is wanted in the end.
+    /// The resource that is ultimately wanted.
     @Shared package var goal: EtcdCluster
-    /// The operator's own copy of the program, as in `LaunchRecord`.
+    /// The operator's own copy of the binary, as in `LaunchRecord`.
     package var program: String
     package var sha256: String
-    /// Why no further member is changed until the spec is; nil while it goes on.
+    /// Why the rollout is halted until the spec changes; nil while it proceeds.
     package var halted: String?
 
     package init(target: EtcdCluster, goal: EtcdCluster, program: String, sha256: String) {
@@ -33,11 +33,12 @@ extension LaunchRecord {
         return arguments.first { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
     }
 
-    /// It starts the member of this package, whose data no etcd can read, and the other way round:
-    /// only that has this flag.
+    /// Whether this runs `etcd-member`, the only engine with this flag. It and etcd cannot read
+    /// each other's data.
     package var isEmbedded: Bool { value(of: "compatibility") != nil }
 
-    /// It makes a member behave as the other does, whoever was in the cluster at the first starts.
+    /// Whether both have the same binary and arguments, ignoring `--initial-cluster`, which matters
+    /// only at the first start.
     package func isLike(_ other: LaunchRecord) -> Bool {
         func rest(_ launch: LaunchRecord) -> [String] {
             launch.arguments.filter { !$0.hasPrefix("--initial-cluster=") }
@@ -51,8 +52,8 @@ extension LaunchRecord {
 }
 
 extension ClusterRecord.Member {
-    /// It is about to be started with its next launch. The last one that it ran well with is kept
-    /// until this one has proven itself.
+    /// Switches to the next configuration just before a start. The last working one is kept until
+    /// the new one has passed probation.
     package mutating func takeNextLaunch() {
         guard let next else { return }
         if next == lastGood { lastGood = nil } else if lastGood == nil { lastGood = launch }
@@ -65,14 +66,14 @@ extension ClusterSpec {
 }
 
 extension ClusterRecord {
-    /// The spec by which a launch record's program was chosen.
+    /// The spec that selected this configuration's binary.
     package func spec(behind launch: LaunchRecord) -> ClusterSpec {
         if let rollout, rollout.sha256 == launch.sha256 { return rollout.target.spec }
         return applied.spec
     }
 
-    /// How a member should be launched by now; nil when it was never launched, or nothing is rolled
-    /// out.
+    /// The configuration that the rollout wants for a member; nil if the member was never started
+    /// or there is no rollout.
     package func wantedLaunch(of member: Member) -> LaunchRecord? {
         guard let rollout, let launch = member.next ?? member.launch else { return nil }
         let spec = rollout.target.spec
@@ -84,18 +85,19 @@ extension ClusterRecord {
         )
     }
 
-    /// Another launch of it, or another member in its place, is wanted by now.
+    /// Whether the member needs a new configuration or a replacement.
     package func isOutdated(_ member: Member) -> Bool {
         member.adopted != nil || isMisplaced(member) || isLaunchedOtherwise(member)
     }
 
-    /// It is launched otherwise than is wanted by now.
+    /// Whether the member's configuration differs from the one that the rollout wants.
     package func isLaunchedOtherwise(_ member: Member) -> Bool {
         wantedLaunch(of: member).map { $0 != member.next ?? member.launch } ?? false
     }
 
-    /// It listens or stores elsewhere than is wanted by now. A member never moves: others know it
-    /// by its address, and its data is copied by Raft, not by us.
+    /// Whether the member's address or storage path is no longer the desired one. It is then
+    /// replaced rather than moved: its peers know it by its address, and copying data is left to
+    /// Raft.
     func isMisplaced(_ member: Member) -> Bool {
         let disks = (rollout?.target ?? applied).spec.storage.paths
         let isOnItsDisk = member.disk.map(disks.contains) ?? disks.isEmpty
@@ -105,24 +107,24 @@ extension ClusterRecord {
             || network.basePort != 0 && member.slot.block != network.basePort
     }
 
-    /// The member gets its last good launch back the next time it starts, and nobody else gets the
-    /// one that it did not come up with.
+    /// Returns the member to its last working configuration at its next start, and halts the
+    /// rollout so that no other member gets the one that failed.
     package mutating func rollBack(_ member: Member, why: String) {
-        // What it failed with may have been given up meanwhile.
+        // The failed configuration may no longer be the desired one.
         if !isLaunchedOtherwise(member) { rollout?.halted = why }
-        // One that was never started with it has nothing to go back to.
+        // If the member never started with the new configuration, this just clears it.
         update(member.name) { $0.next = $0.lastGood }
     }
 
-    /// What is wanted by now, for a member that its command line keeps down; nil where there is
-    /// nothing like that.
+    /// The desired configuration for a member that cannot start with its current one; nil if there
+    /// is none.
     ///
-    /// - Parameter keepsEngine: It has stored what only the engine that it has reads.
-    package func correctedLaunch(of member: Member, keepsEngine: Bool) -> LaunchRecord? {
+    /// - Parameter keepsEngine: The member has data that only its current engine can read.
+    package func reconfiguredLaunch(of member: Member, keepsEngine: Bool) -> LaunchRecord? {
         guard keepsEngine, let rollout, let launch = member.launch,
             launch.isEmbedded != rollout.target.spec.isEmbedded
         else { return wantedLaunch(of: member) }
-        // Its launch tells the engine: a roll-out that brought it may never have been finished.
+        // Take the engine from the member: the rollout that set it may never have finished.
         var spec = rollout.target.spec
         spec.engine =
             launch.value(of: "compatibility").map { .embedded(compatibility: $0) }
@@ -136,10 +138,11 @@ extension ClusterRecord {
         )
     }
 
-    /// A member that its command line kept down gets what is wanted by now. In a cluster that has
-    /// never served nothing speaks for what came before, so whoever joins gets this as well.
-    package mutating func correctLaunch(of member: Member, keepsEngine: Bool = false) {
-        guard let launch = correctedLaunch(of: member, keepsEngine: keepsEngine) else { return }
+    /// Gives the desired configuration to a member that cannot start with its current one. If the
+    /// cluster has never served, the previous spec is unproven too, so new members also get the
+    /// desired one.
+    package mutating func reconfigure(_ member: Member, keepsEngine: Bool = false) {
+        guard let launch = reconfiguredLaunch(of: member, keepsEngine: keepsEngine) else { return }
         update(member.name) {
             $0.launch = launch
             $0.next = nil
@@ -150,13 +153,13 @@ extension ClusterRecord {
         applied = rollout.target
     }
 
-    /// What is to be rolled out next on the way to this spec: the spec itself, or one between it
-    /// and what runs, while leaders with the heartbeats of the one would be too slow for followers
-    /// with the timeouts of the other (safety rule 22). The shortest heartbeat and the longest
-    /// timeout go together with all.
+    /// The next rollout target on the way to `spec`. That is `spec` itself, unless leaders with the
+    /// old or new heartbeat interval would be too slow for followers with the other election
+    /// timeout (safety rule 22). Then it is an intermediate spec with the shortest heartbeat and
+    /// the longest timeout, which is compatible with all.
     package func target(for spec: ClusterSpec) -> EtcdCluster {
         let launches = members.flatMap { [$0.launch, $0.next].compactMap { $0 } }
-        // Whoever joins may get what was applied.
+        // A joining member may get the applied settings.
         let old = applied.spec.settings
         let beats =
             [old.heartbeatInterval] + launches.compactMap { $0.milliseconds("heartbeat-interval") }

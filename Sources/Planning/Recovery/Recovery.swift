@@ -1,19 +1,19 @@
 package import ClusterAPI
 
-/// A cluster that is being built anew: from its survivor (safety rules 3 to 5), or from a backup.
+/// The state of rebuilding a cluster from a survivor (safety rules 3 to 5) or from a backup.
 ///
-/// It is part of the record, and each phase is durable before anything of the next is done, so that
-/// an operator that dies in between goes on where this says. Up to `building` nothing of the old
-/// cluster is changed; the end of `building` is the moment at which the new one takes its place.
+/// It is part of the record, and each phase is persisted before any of its work is done, so that a
+/// restarted operator resumes from it. The old cluster is unchanged until the end of `building`,
+/// when the new one replaces it.
 package struct Recovery: Hashable, Sendable, Codable {
     package enum Phase: String, Hashable, Sendable, Codable {
-        /// Everything that runs is ended, and proven to have ended.
+        /// All members are stopped, and confirmed to have exited.
         case stopping
-        /// A copy of the survivor's data becomes a snapshot.
+        /// A snapshot is made from a copy of the survivor's data.
         case salvaging
-        /// The snapshot becomes the data of the first member of the new cluster.
+        /// The snapshot is restored into the first member of the new cluster.
         case building
-        /// The directories of the old members are stamped and put aside.
+        /// The old members' directories are marked as retired and moved to the trash.
         case retiring
     }
 
@@ -22,18 +22,19 @@ package struct Recovery: Hashable, Sendable, Codable {
     package var at: Timestamp
     package var source: Source?
     package var salvaged: Salvaged?
-    /// What it is built from instead of the survivor, whose data is only saved then; nil where a
-    /// majority is lost.
+    /// The snapshot to build from instead of the survivor, whose data then only becomes a safety
+    /// backup; nil when recovering from quorum loss with the survivor's data.
     package var restore: PreparedRestore?
-    /// How often the survivor's data could not be made a snapshot for such a restore.
+    /// The number of failed attempts to snapshot the survivor for such a restore.
     package var failedSalvages: Int?
-    /// How often what the store has beyond the survivor could not be made a member's data.
+    /// The number of failed attempts to build a member from a backup that is newer than the
+    /// survivor.
     package var failedBuilds: Int?
-    /// The last failure that one of those counts.
+    /// The last failure counted in `failedSalvages` or `failedBuilds`.
     package var lastFailure: Failure?
-    /// Old members whose directories are still to be put aside.
+    /// The old members whose directories are yet to be moved to the trash.
     package var retiring: [String]
-    /// The old cluster's id, once the new one has taken its place.
+    /// The old cluster's ID, once the new cluster has replaced it.
     package var clusterID: String?
 
     package struct Failure: Hashable, Sendable, Codable {
@@ -47,13 +48,13 @@ package struct Recovery: Hashable, Sendable, Codable {
         }
     }
 
-    /// Where the data comes from, and what it will be; decided once.
+    /// The survivor and the new cluster's token, which are chosen only once.
     package struct Source: Hashable, Sendable, Codable {
         package var survivor: String
         /// Term and index of its last log entry.
         package var lastTerm: UInt64
         package var lastIndex: UInt64
-        /// Entries at the end of which it did not know that they were committed.
+        /// The number of entries at the end of its log that it did not know to be committed.
         package var undecided: UInt64
         package var token: String
 
@@ -73,14 +74,14 @@ package struct Recovery: Hashable, Sendable, Codable {
     }
 
     package struct Salvaged: Hashable, Sendable, Codable {
-        /// Its path, from the cluster's directory on.
+        /// The path, relative to the cluster's directory.
         package var snapshot: String
-        /// False of a copied database, which has no checksum at its end.
+        /// False for a copied database file, which has no trailing checksum.
         package var hasHash: Bool
         package var revision: Int64
-        /// What is added to it, so that no revision is given twice.
+        /// The amount added to `revision`, so that no revision is used twice.
         package var bump: Int64
-        /// When it was made; nil in records of before that was kept.
+        /// When the snapshot was made; nil in records written before this field existed.
         package var at: Timestamp?
 
         package init(snapshot: String, hasHash: Bool, revision: Int64, bump: Int64) {
@@ -105,19 +106,17 @@ extension Recovery {
 
     func timeSinceSalvage(at now: Timestamp) -> Duration { now.since(salvaged?.at ?? at) }
 
-    /// How far a new cluster's revisions begin beyond the last that is known of the old, so that
-    /// none comes again with other contents (safety rule 28): a fifth of that, and at least a
-    /// thousand million. It has an upper limit too, for after some hundred restores no number would
-    /// be left.
+    /// The revision bump for a new cluster, so that no revision of the old one recurs with
+    /// different contents (safety rule 28): a fifth of the last known revision, and at least one
+    /// billion. It is capped, because a few hundred restores would otherwise exhaust the revisions.
     package static func leap(from last: Int64) -> Int64 {
         min(max(last / 5, 1_000_000_000), 100_000_000_000, (Int64.max - last) / 2)
     }
 }
 
 extension ClusterRecord {
-    /// The one member of the new cluster, as it will be.
-    ///
-    /// - Parameter source: Its slot is that of the survivor, which never runs again.
+    /// The first member of the new cluster, and that cluster's ID. It takes the slot of the
+    /// survivor, which never runs again.
     package func seed(of source: Recovery.Source) -> (member: Member, clusterID: String)? {
         guard let survivor = member(source.survivor) else { return nil }
         let identity = ExpectedIdentity(peerURLs: [survivor.peerURL], token: source.token)
@@ -132,17 +131,17 @@ extension ClusterRecord {
         return (seed, identity.clusterID)
     }
 
-    /// From now on the cluster is the new one.
+    /// Replaces the old cluster with the new one.
     package mutating func succeed(with seed: Member, clusterID: String, token: String) {
         let old = members
-        strangers = nil
+        unmanagedVoters = nil
         recovery?.clusterID = self.clusterID
         members = [seed]
         nextOrdinal = max(nextOrdinal, seed.ordinal + 1)
         self.clusterID = clusterID
         self.token = token
         incarnation += 1
-        // A cluster that begins with a backup has served before in all that matters.
+        // A cluster that starts from a backup has data, so treat it as having served.
         phase = .bootstrapped
         recovery?.phase = .retiring
         recovery?.retiring = old.map(\.name)

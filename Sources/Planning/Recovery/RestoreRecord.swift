@@ -1,25 +1,25 @@
 package import ClusterAPI
 
-/// A restore that was begun: part of `cluster.json` and of every copy of it for ever, so that none
-/// is carried out twice (safety rule 1).
+/// A restore that has started. It stays in `cluster.json` and all its copies forever, so that no
+/// restore runs twice (safety rule 1).
 package struct RestoreRecord: Hashable, Sendable, Codable {
     package var id: String
     package var begun: Timestamp
-    /// What the cluster went on from, for people.
+    /// A human-readable description of what was restored.
     package var source: String
-    /// The name of the backup that this was, if it was one of a store.
+    /// The backup's name, if it came from a backup store.
     package var backup: String?
-    /// The last revision of that.
+    /// The last revision of the restored data.
     package var revision: Int64
-    /// When that was taken, and with it the users and roles; nil where nobody knows.
+    /// When the backup was taken, which also dates its users and roles; nil if unknown.
     package var asOf: Timestamp?
-    /// All is in place; the first member may still have to come up.
+    /// The data is in place, although the first member may not have started yet.
     package var isDone = false
-    /// When its snapshot was begun to be fetched, and when the cluster served again. Nil in the
-    /// records of earlier lives.
+    /// When fetching the snapshot began, and when the cluster served again. Nil for restores
+    /// inherited from an earlier cluster.
     package var asked: Timestamp?
     package var served: Timestamp?
-    /// What the spec named. Nil where nobody knows any more.
+    /// The source that the spec requested; nil if it is no longer known.
     package var request: String?
 
     package init(id: String, begun: Timestamp, source: String, revision: Int64) {
@@ -29,23 +29,24 @@ package struct RestoreRecord: Hashable, Sendable, Codable {
         self.revision = revision
     }
 
-    /// How long clients and whoever asked had to wait; nil while they do.
+    /// The time from the request until the cluster served again; nil until it does.
     package var took: Duration? {
         guard let asked, let served else { return nil }
         return .milliseconds(max(0, served.since(asked).milliseconds))
     }
 
-    /// The cluster serves again, and that is to be written down.
+    /// The restore is done, but the time at which the cluster served again is not recorded yet.
     package var awaitsService: Bool { isDone && asked != nil && served == nil }
 }
 
-/// What a store tells of the lives that a cluster had before all that was kept of it here got lost.
+/// What a backup store shows about a cluster's earlier incarnations, after all its local state was
+/// lost.
 package struct FormerLives: Hashable, Sendable, Codable {
-    /// Of whoever had its name.
+    /// The UIDs of the earlier clusters with this name.
     package var uids: [String]
-    /// Restores that were carried out in the life that it goes on from, by their ids.
+    /// The IDs of the restores that ran in the incarnation being restored.
     package var restores: [String]
-    /// The last revision of all backups.
+    /// The highest revision of any backup.
     package var revision: Int64
 
     package init(uids: [String], restores: [String], revision: Int64) {
@@ -55,29 +56,30 @@ package struct FormerLives: Hashable, Sendable, Codable {
     }
 }
 
-/// A snapshot that was fetched for a restore and found to be whole, or why there is none:
-/// `restore/state.json`. What was wanted is latched here: `latest` means the same from now on
-/// (safety rule 2).
+/// A snapshot that was fetched and verified for a restore, or why that failed. Stored as
+/// `restore/state.json`, which pins the request: `latest` keeps meaning the same backup (safety
+/// rule 2).
 package struct PreparedRestore: Hashable, Sendable, Codable {
-    /// Of the restore.
+    /// The restore's ID.
     package var id: String
-    /// What the spec named when this was fetched. A mended name is another request.
+    /// The source that the spec requested at the time of the fetch. A corrected name is a new
+    /// request.
     package var request: String
-    /// Its path, from the cluster's directory on. Empty where nobody has asked for anything and
-    /// there is no past to go on from.
+    /// The path, relative to the cluster's directory. Empty if no restore was requested and there
+    /// is no earlier cluster to restore.
     package var snapshot: String
-    /// False of a copied database, which has no checksum at its end.
+    /// False for a copied database file, which has no trailing checksum.
     package var hasHash: Bool
     package var revision: Int64
-    /// For people: a backup's name with its store, or a file.
+    /// A human-readable description: a backup's name and store, or a file.
     package var source: String
-    /// The backup's name alone; nil where it is none of a store.
+    /// The backup's name; nil if the snapshot is not from a backup store.
     package var backup: String?
-    /// When that was taken; nil where nobody knows.
+    /// When the backup was taken; nil if unknown.
     package var asOf: Timestamp?
-    /// Nil where the cluster's own store has nothing to tell, or was not asked.
+    /// Nil if the cluster's own store has no earlier incarnations, or was not checked.
     package var past: FormerLives?
-    /// Why it cannot be had; nil when it is there.
+    /// Why the fetch failed; nil if it succeeded.
     package var failure: String?
     package var tried: Timestamp
     package var failures = 0
@@ -101,9 +103,9 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
 
 extension ClusterSpec.Restore {
     fileprivate var request: String {
-        // What was fetched before there were moments to go back to answers as it did.
+        // Added only if set, so that requests stored before point-in-time restores still match.
         let target = time.map { ["\($0)"] } ?? revision.map { ["\($0)"] } ?? []
-        // What was refused without it is another request with it.
+        // Adding `allowOldUsers` to a refused request makes it a new request.
         let consent = allowsOldUsers == true ? ["old users"] : []
         return ([backup, cluster, file, url].map { $0 ?? "" } + target + consent)
             .joined(separator: "\n")
@@ -128,8 +130,8 @@ extension ClusterRecord {
             + "spec.restore from \(source)"
     }
 
-    /// The backup that the last restore went on from, for the week in which somebody may think
-    /// that over and want it again (safety rule 30).
+    /// The backup that the last restore used, for one week, during which a user may want to restore
+    /// it again (safety rule 30).
     package func backupToGoBackTo(at now: Timestamp) -> String? {
         guard let last = restores?.last, now.since(last.begun) < .seconds(7 * 86_400) else {
             return nil
@@ -137,12 +139,12 @@ extension ClusterRecord {
         return last.backup
     }
 
-    /// The spec has asked for something else under this id, and that was carried out: nothing
-    /// follows from what it says now (safety rule 1).
+    /// Whether a restore with this ID has already run from a different source, so that the spec's
+    /// current request has no effect (safety rule 1).
     func ignores(_ wanted: ClusterSpec.Restore) -> Bool {
         let known = restores?.last { $0.id == wanted.id }
         guard let done = known?.request else { return false }
-        // Who may come back old is no part of what was asked for.
+        // Ignore `allowOldUsers` when comparing restore requests.
         return [nil, true].allSatisfy { consent in
             var same = wanted
             same.allowsOldUsers = consent
@@ -150,7 +152,8 @@ extension ClusterRecord {
         }
     }
 
-    /// Takes over what outlasts the lives before this one (safety rule 1).
+    /// Records the UIDs and completed restores of earlier incarnations, so that none of those
+    /// restores runs again (safety rule 1).
     package mutating func inherit(_ past: FormerLives, at now: Timestamp) {
         predecessors = Set((predecessors ?? []) + past.uids).sorted()
         for id in past.restores where !hasRestored(id) && RestoreOrigin(id: id) == .requested {
@@ -167,10 +170,10 @@ extension ClusterRecord {
 }
 
 extension Observation {
-    /// What was fetched for a restore, or why it cannot be had; nil: that is still to be found out.
+    /// The result of the fetch for this restore; nil if it still has to be fetched.
     func fetched(for wanted: ClusterSpec.Restore) -> PreparedRestore? {
         guard let prepared, prepared.answers(wanted) else { return nil }
-        // All data was gone once before and came back, and the cluster has served since.
+        // The fetch is stale: the data was lost before, came back, and has been backed up since.
         let saved = [backups?.last?.time, backups?.log?.time].compactMap(\.self).max()
         if RestoreOrigin(id: wanted.id) == .dataLoss, let saved, prepared.tried < saved,
             saved <= now.wall
@@ -180,7 +183,7 @@ extension Observation {
         return prepared
     }
 
-    /// What the status says of restores; nil where there was none.
+    /// The status of the pending or latest restore; nil if there is none.
     var restoreStatus: RestoreStatus? {
         // Checking a new cluster's store is not a restore until it finds a backup and starts one.
         if let wanted = ClusterView(self)?.wantedRestore,
@@ -198,7 +201,7 @@ extension Observation {
         return restoreHistory?.first
     }
 
-    /// Those that were begun, the last ten of them, newest first; nil where there was none.
+    /// The last ten restores that started, newest first; nil if there are none.
     var restoreHistory: [RestoreStatus]? {
         guard case .read(let record) = record, let restores = record.restores, !restores.isEmpty
         else { return nil }

@@ -2,18 +2,18 @@ import ClusterAPI
 
 /// Which backup jobs are due. They run beside the plan's steps.
 extension ClusterView {
-    func backupJobs(beside steps: [Step]) -> [BackupErrand] {
+    func backupJobs(beside steps: [Step]) -> [BackgroundJob] {
         let endsService = steps.contains { step in
             switch step {
-            case .beginRestore, .beginRecovery, .latch, .discard: true
+            case .beginRestore, .beginRecovery, .setDesiredState, .discard: true
             default: false
             }
         }
         if endsService { return [] }
         return [
-            dueBackup.map(BackupErrand.take) ?? (isStoreCheckDue ? .look : nil),
-            isDeltaLogDue ? .follow : nil,
-            restoreToFetch.map(BackupErrand.fetch),
+            dueBackup.map(BackgroundJob.take) ?? (isStoreCheckDue ? .checkStore : nil),
+            isDeltaLogDue ? .writeDeltaLog : nil,
+            restoreToFetch.map(BackgroundJob.fetch),
             isDrillDue ? .drill : nil,
         ].compactMap(\.self)
     }

@@ -7,7 +7,7 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
     if seen.spec.paused { return .paused }
     if let rebuilt = seen.rebuilt {
         let why = "cluster.json is missing, and the member directories agree on its contents"
-        return Proposal.act(.adoptRecord(rebuilt), because: why).plan
+        return Proposal.act(.rebuildRecord(rebuilt), because: why).plan
     }
     guard seen.leftovers.isEmpty else {
         let why =

@@ -19,7 +19,7 @@ extension ClusterView {
         let why =
             "the spec file disappeared \(missing.lasting.components.seconds)s ago and "
             + "spec.deletionPolicy is Delete"
-        return [.act(.latch(.deleted), because: why, .deleting)]
+        return [.act(.setDesiredState(.deleted), because: why, .deleting)]
     }
 
     private func deletionBlocker(_ missing: SpecMissing) -> String? {
@@ -39,7 +39,7 @@ extension ClusterView {
         guard seen.missing != nil else {
             // Nothing has been moved yet, and the declared cluster would be recreated empty.
             let why = "a spec file declares the cluster again"
-            return .act(.latch(record.desiredBefore ?? .up), because: why)
+            return .act(.setDesiredState(record.desiredBefore ?? .up), because: why)
         }
         let why = "the cluster is being deleted"
         return stopAll(because: why, .deleting) ?? .act(.discard, because: why, .deleting)

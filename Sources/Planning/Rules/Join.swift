@@ -13,7 +13,7 @@ extension ClusterView {
         if member.lifecycle == .planned { return add(member, to: list, &findings) }
         if voters.contains(member.id) {
             let why = "the cluster lists \(member.name) as a voter"
-            return [.act(.admit(member: member.name), because: why)]
+            return [.act(.recordVoter(member: member.name), because: why)]
         }
         return promote(member)
     }
@@ -47,7 +47,7 @@ extension ClusterView {
             !record.departed.contains(where: { $0.id == entry.id })
         {
             let why = "the cluster already lists it as a learner"
-            return [.act(.adoptLearner(member: name, id: entry.id), because: why)]
+            return [.act(.recordLearner(member: name, id: entry.id), because: why)]
         }
         let why = "this unmanaged member is listed with the peer URL of \(name)"
         return [.act(.remove(id: entry.id), because: why)]
@@ -66,7 +66,7 @@ extension ClusterView {
             let why = "learner \(name) has made no progress for \(seconds(since: since))"
             let departure = Departure(.fellBehind, why, at: seen.now.wall)
             return haltForFailedLearner(timedOut: true)
-                + [.act(.retire(member: name, departure), because: why)]
+                + [.act(.markForRemoval(member: name, departure), because: why)]
         }
         let catchUp = "\(name) to catch up"
         guard let since = learner.observed.servingSince, learner.health == .healthy,

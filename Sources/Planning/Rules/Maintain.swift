@@ -26,7 +26,7 @@ extension ClusterView {
 
 extension ClusterSpec.Defragment {
     /// Whether defragmenting this member would free enough space to be worth it.
-    package func pays(_ probe: Probe) -> Bool {
+    package func isWorthwhile(for probe: Probe) -> Bool {
         guard let size = probe.dbSize, let used = probe.dbSizeInUse, size > 0 else { return false }
         let free = size - used
         return free > freeSpaceAbove.bytes && Double(free) / Double(size) > ratioAbove

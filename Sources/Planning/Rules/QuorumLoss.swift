@@ -11,7 +11,7 @@ extension ClusterView {
         let lost = presumed.filter(\.hasLostData)
         let survivors = presumed.filter { !$0.hasLostData }
         if survivors.isEmpty, !lost.isEmpty, !hasLostAllData {
-            let others = record.startedStrangers.map(\.summary).joined(separator: ", ")
+            let others = record.startedUnmanagedVoters.map(\.summary).joined(separator: ", ")
             let why =
                 "the data of \(lost.names) is lost, but unmanaged voters may have all of it "
                 + "(\(others)): save a snapshot of each \(saveSnapshot), stop them, set "
@@ -29,7 +29,7 @@ extension ClusterView {
             let count = "\(lost.count) of \(presumed.count) voters"
             causes.append("the data of \(count) is lost (\(lost.names))")
         }
-        let unstarted = (record.strangers ?? []).filter { !$0.hasStarted }.map { "\($0.id)" }
+        let unstarted = (record.unmanagedVoters ?? []).filter { !$0.hasStarted }.map { "\($0.id)" }
         if !unstarted.isEmpty {
             causes.append("unmanaged voters never started (\(unstarted.joined(separator: ", ")))")
         }
@@ -106,9 +106,9 @@ extension ClusterView {
             return "; adoption is incomplete, so save a snapshot of each remaining member "
                 + saveSnapshot
         }
-        if let voter = record.startedStrangers.first, !record.isRecoveryApproved {
+        if let voter = record.startedUnmanagedVoters.first, !record.isRecoveryApproved {
             let advice =
-                seen.strangerProbes[voter.id] == nil
+                seen.unmanagedProbes[voter.id] == nil
                 ? "restart it, or to recover without it, set \(record.approvalText)"
                 : "save a snapshot of it \(saveSnapshot) and set spec.restore.from.file to that "
                     + "file"
@@ -134,9 +134,11 @@ extension ClusterView {
 
     /// The managed voters cannot elect a leader without an unmanaged one that is silent.
     private func missingUnmanagedVoter(_ presumed: [MemberView], _ isLeaderless: Bool) -> String? {
-        let total = presumed.count + (record.strangers?.count ?? 0)
+        let total = presumed.count + (record.unmanagedVoters?.count ?? 0)
         guard isLeaderless, !VoterSet.isMajority(presumed.count { !$0.hasLostData }, of: total),
-            let silent = record.startedStrangers.first(where: { seen.strangerProbes[$0.id] == nil })
+            let silent = record.startedUnmanagedVoters.first(where: {
+                seen.unmanagedProbes[$0.id] == nil
+            })
         else { return nil }
         return "the cluster has no leader, and unmanaged voter \(silent.summary) is not "
             + "responding: restart it, or to recover without it, set \(record.approvalText)"

@@ -21,12 +21,13 @@ extension ClusterView {
         if record.rollout == nil, voters.isFullyHealthy, isFarBelow(limit) {
             return [.act(.disarm(alarms), because: "every member is well below its quota")]
         }
-        guard let compaction = seen.spaceWork.compaction else {
+        guard let compaction = seen.quotaRemediation.compaction else {
             return [.act(.compact, because: "the database is over its quota (NOSPACE)")]
         }
         let healthy = members.filter { $0.health == .healthy }
         let pending = healthy.filter { member in
-            !seen.spaceWork.defragmented.contains(member.name) && mayShrink(member, below: limit)
+            !seen.quotaRemediation.defragmented.contains(member.name)
+                && mayShrink(member, below: limit)
         }
         let (able, shortage) = membersWithSpaceToDefragment(pending)
         if let next = defragment(able, because: "the database is over its quota") { return [next] }

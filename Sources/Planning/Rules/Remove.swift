@@ -7,7 +7,7 @@ extension ClusterView {
         guard let list, voters.hasQuorum else { return [] }
         // `advanceLearner` judges an entry that has the address of a planned member.
         let planned = members.filter { $0.lifecycle == .planned }.map(\.record.peerURL)
-        return seen.strangers.sorted { $0.key < $1.key }.compactMap { id, since in
+        return seen.unmanagedSince.sorted { $0.key < $1.key }.compactMap { id, since in
             guard let entry = list.entry(id), entry.name.isEmpty,
                 !entry.peerURLs.contains(where: planned.contains),
                 elapsed(since: since) >= spec.healing.replaceAfter
@@ -40,7 +40,7 @@ extension ClusterView {
             return [.act(step, because: "\(name) is no longer a member: \(departure.why)")]
         }
         if !departure.isFinal, let why = reasonToKeep(id, findings) {
-            return [.act(.recall(member: name), because: why)]
+            return [.act(.cancelRemoval(member: name), because: why)]
         }
         guard let successor = successor(ofLeader: member) else {
             return [.act(.remove(id: id), because: departure.why)]

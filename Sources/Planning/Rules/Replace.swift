@@ -9,7 +9,7 @@ extension ClusterView {
         guard voters.hasQuorum else { return [] }
         return staying.compactMap { member in
             failure(of: member, findings).map { departure in
-                .act(.retire(member: member.name, departure), because: departure.why)
+                .act(.markForRemoval(member: member.name, departure), because: departure.why)
             }
         }
     }
@@ -26,7 +26,7 @@ extension ClusterView {
             return Departure(.dataLost, why, at: now)
         }
         guard member.lifecycle == .voter, member.health == .unresponsive,
-            findings.blocked[name] == nil, member.observed.wasRestartedInVain,
+            findings.blocked[name] == nil, member.observed.hasFailedRestart,
             let since = member.observed.unservedSince,
             elapsed(since: since) >= spec.healing.replaceAfter
         else { return nil }

@@ -44,8 +44,8 @@ extension ClusterView {
 
     /// An unmanaged voter can still be removed, or could serve without the managed members.
     private var unmanagedVoterBlocker: String? {
-        let started = record.startedStrangers
-        let total = members.count(where: \.votes) + (record.strangers?.count ?? 0)
+        let started = record.startedUnmanagedVoters
+        let total = members.count(where: \.votes) + (record.unmanagedVoters?.count ?? 0)
         guard let voter = started.first, !record.isRecoveryApproved,
             list != nil || VoterSet.isMajority(started.count, of: total)
         else { return nil }

@@ -59,7 +59,7 @@ extension ClusterView {
 
     /// Members hang for many reasons, so the configuration is blamed only after a restart.
     private func hang(of member: MemberView) -> String? {
-        let failsAlone = member.observed.wasRestartedInVain && voters.hasQuorum
+        let failsAlone = member.observed.hasFailedRestart && voters.hasQuorum
         guard member.health == .unresponsive, failsAlone || keepsSmallClusterDown(member) else {
             return nil
         }

@@ -10,7 +10,7 @@ extension ClusterView {
         if let member = members.first(where: { $0.record.next != nil }), member.isRunning {
             // It is slow to exit, or the operator was restarted before it could stop it.
             let why = "the update of \(member.name) is in progress"
-            return [.act(.relaunch(member: member.name), because: why, .rollingOut)] + updateNext()
+            return [.act(.update(member: member.name), because: why, .rollingOut)] + updateNext()
         }
         return endProbation(findings).map { [$0] } ?? updateNext()
     }
@@ -28,11 +28,12 @@ extension ClusterView {
         return failing.compactMap { member in
             // Only the engine that wrote the data can read it.
             let hasData = member.record.hasLog || !member.directory.isBlank
-            guard let corrected = record.correctedLaunch(of: member.record, keepsEngine: hasData),
+            guard
+                let corrected = record.reconfiguredLaunch(of: member.record, keepsEngine: hasData),
                 corrected != member.record.launch, let cause = member.observed.exits.last?.cause
             else { return nil }
             let why = "\(member.name) \(cause); the spec has changed since"
-            return .act(.correctLaunch(member: member.name, keepsEngine: hasData), because: why)
+            return .act(.reconfigure(member: member.name, keepsEngine: hasData), because: why)
         }
     }
 
@@ -63,7 +64,7 @@ extension ClusterView {
         }
         // `scale` replaces these members instead.
         if isSurging { return [] }
-        let step = Step.relaunch(member: member.name)
+        let step = Step.update(member: member.name)
         guard let successor = successor(ofLeader: member) else {
             return [.act(step, because: rolloutProgress, .rollingOut)]
         }
@@ -99,7 +100,7 @@ extension ClusterView {
             "\(name) has been healthy for \(seconds(since: since)), and its data matches the other "
             + "members'"
         return compareData(since: since, except: findings.lost)
-            ?? .act(.accept(member: name), because: why, .rollingOut)
+            ?? .act(.markUpdated(member: name), because: why, .rollingOut)
     }
 }
 

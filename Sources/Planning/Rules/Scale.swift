@@ -17,7 +17,7 @@ extension ClusterView {
             needsSurgeMember
             ? "\(rolloutProgress); a new member is added before an old one is removed"
             : "spec.replicas is \(spec.replicas), and the cluster has \(size)"
-        return [.act(.enlist, because: why)]
+        return [.act(.allocateMember, because: why)]
     }
 
     /// The order in which members are removed.
@@ -54,7 +54,8 @@ extension ClusterView {
             } else {
                 "spec.replicas is \(spec.replicas)"
             }
-        let step = Step.retire(member: member.name, Departure(.scaledDown, why, at: seen.now.wall))
+        let departure = Departure(.scaledDown, why, at: seen.now.wall)
+        let step = Step.markForRemoval(member: member.name, departure)
         // An old member leaves only after its replacement was seen to hold the same data.
         if isOutdated(member) {
             let since = updated.compactMap(\.observed.servingSince).max() ?? .zero

@@ -12,7 +12,7 @@ extension ClusterView {
             case .notYet: continue
             case .withdraw:
                 let why = "\(name) exited before writing any data"
-                steps.append((.withdrawLaunch(member: name), why))
+                steps.append((.resetFailedStart(member: name), why))
             case .start(let state):
                 guard member.record.isVoter || canJoin(member) else { continue }
                 if let why = fullDisk(of: member) {

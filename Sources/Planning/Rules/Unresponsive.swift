@@ -40,7 +40,7 @@ extension ClusterView {
 
     /// A member that a restart did not help may be slow to load its data, so its time doubles.
     private func timeout(of member: MemberView) -> Duration {
-        let restarts = member.observed.vainRestarts
+        let restarts = member.observed.failedRestarts
         guard restarts > 0 else { return spec.healing.unhealthyAfter }
         return spec.healing.replaceAfter * (1 << min(restarts - 1, 8))
     }

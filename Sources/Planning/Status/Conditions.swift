@@ -15,10 +15,10 @@ extension ClusterStatus {
         let now = seen.now.wall
         let voters = seen.memberList?.voters ?? seen.recordedVoters
         let managed = members.count { $0.health == .healthy && $0.role != .learner }
-        let healthy = managed + seen.servingStrangers.count
+        let healthy = managed + seen.servingUnmanagedIDs.count
         let hasQuorum = voters > 0 && VoterSet.isMajority(healthy, of: voters)
         // A member that rejects the operator's credentials may be serving clients.
-        let denied = seen.members.count { $0.isRunning && $0.probe.verdict == .refusedMe }
+        let denied = seen.members.count { $0.isRunning && $0.probe.verdict == .denied }
         let mayServe = !hasQuorum && denied > 0 && VoterSet.isMajority(healthy + denied, of: voters)
         var health = "\(healthy) of \(voters) members are healthy"
         if mayServe {
@@ -131,7 +131,7 @@ extension Observation {
 
     fileprivate var recordedVoters: Int {
         guard case .read(let record) = record else { return 0 }
-        return record.members.filter(\.isVoter).count + (record.strangers?.count ?? 0)
+        return record.members.filter(\.isVoter).count + (record.unmanagedVoters?.count ?? 0)
     }
 
     fileprivate var specMissing: ConditionValue {

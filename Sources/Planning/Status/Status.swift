@@ -1,7 +1,7 @@
 package import ClusterAPI
 
-/// The status of a cluster: a function of what was seen, what is planned and what the status was,
-/// so that conditions keep the time since which they hold.
+/// Computes a cluster's status from the observation and the plan. The previous status is needed so
+/// that conditions keep their transition times.
 package func status(
     of seen: Observation,
     plan: Plan,
@@ -23,7 +23,7 @@ package func status(
     if case .read(let record) = seen.record {
         describe(record, seen, previous, &status)
     } else {
-        // The evidence that there was a cluster outlives its record (safety rule 11).
+        // Keep the ID as evidence that a cluster existed if its record is lost (safety rule 11).
         status.clusterID = previous?.clusterID
     }
     status.setConditions(seen, plan, failure)
@@ -34,7 +34,7 @@ package func status(
     status.judgeAuthentication(seen)
     status.set(.backupHealthy, seen.backups.map(seen.backupHealth), at: seen.now.wall)
     status.set(.restoreDrillPassed, seen.drillHealth, at: seen.now.wall)
-    // Without another comparison the last one stands.
+    // Without a new comparison, the condition keeps its last value.
     if let verdict = seen.consistency { status.set(.dataConsistent, verdict, at: seen.now.wall) }
     return status
 }
@@ -58,7 +58,7 @@ private func describe(
     status.clusterID = record.phase == .planned ? nil : record.clusterID
     // Endpoints are public only once the cluster cannot be seeded again (safety rule 11).
     if record.phase == .bootstrapped {
-        // A learner answers little.
+        // Learners reject most requests.
         status.endpoints = record.members.filter(\.isVoter).map(\.clientURL)
     }
     let leaderID = seen.leaderID

@@ -8,7 +8,7 @@ package enum Fact: Hashable, Sendable {
     /// may have been lost, and no other member may be left to ask.
     case unlisted(member: String, at: Timestamp)
     /// Unmanaged voters count toward the quorum even when no member can list them.
-    case unmanagedVoters([Stranger])
+    case unmanagedVoters([UnmanagedVoter])
     /// The cluster serves for the first time since its last restore.
     case restoreServed(at: Timestamp)
     /// The member's data is corrupt. This is kept on its volume, not in the record.
@@ -39,7 +39,7 @@ package enum Fact: Hashable, Sendable {
                 facts.append(.unlisted(member: member.name, at: seen.now.wall))
             }
         }
-        if let found = seen.foundStrangers(record), found != record.strangers ?? [] {
+        if let found = seen.observedUnmanagedVoters(record), found != record.unmanagedVoters ?? [] {
             facts.append(.unmanagedVoters(found))
         }
         if record.recovery == nil, record.restores?.last?.awaitsService == true,
@@ -57,7 +57,7 @@ extension ClusterRecord {
             switch fact {
             case .hasLog(let name): update(name) { $0.hasLog = true }
             case .unlisted(let name, let time): update(name) { $0.departure?.unlistedAt = time }
-            case .unmanagedVoters(let found): strangers = found.isEmpty ? nil : found
+            case .unmanagedVoters(let found): unmanagedVoters = found.isEmpty ? nil : found
             case .restoreServed(let time):
                 if let last = restores?.indices.last { restores?[last].served = time }
             case .damaged: continue

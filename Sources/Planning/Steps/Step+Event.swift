@@ -4,16 +4,16 @@ extension Step {
         switch self {
         case .allocate: .planned
         case .adopt: .adopting
-        case .adoptRecord: .recordRebuilt
+        case .rebuildRecord: .recordRebuilt
         case .begin: .bootstrapping
         case .start: .memberRestarted
-        case .withdrawLaunch: .startWithdrawn
+        case .resetFailedStart: .startWithdrawn
         case .markBootstrapped: .bootstrapped
         case .stop: .membersStopping
-        case .latch: .latched
+        case .setDesiredState: .latched
         case .discard: .discarded
-        case .retire: .memberGivenUp
-        case .recall: .memberKept
+        case .markForRemoval: .memberGivenUp
+        case .cancelRemoval: .memberKept
         case .restart: .memberStopping
         case .moveLeader: .leaderMoved
         case .remove: .memberRemoved
@@ -21,18 +21,18 @@ extension Step {
         case .purge: .trashPurged
         case .putAside: nil
         case .putBack: .directoryPutBack
-        case .enlist: .memberPlanned
-        case .addLearner, .adoptLearner: .learnerAdded
+        case .allocateMember: .memberPlanned
+        case .addLearner, .recordLearner: .learnerAdded
         case .promote: .memberPromoted
-        case .admit: nil
+        case .recordVoter: nil
         case .compareHashes: nil
         case .compact: .compacted
         case .defragment: .defragmented
         case .disarm: .alarmTakenBack
         case .beginRollout: .rolloutBegun
-        case .relaunch: .memberStopping
-        case .correctLaunch: .launchCorrected
-        case .accept: .memberUpdated
+        case .update: .memberStopping
+        case .reconfigure: .launchCorrected
+        case .markUpdated: .memberUpdated
         case .rollBack: .rolledBack
         case .haltRollout: .rolloutHalted
         case .finishRollout: .rolledOut

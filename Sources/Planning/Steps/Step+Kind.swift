@@ -5,16 +5,16 @@ extension Step {
         switch self {
         case .allocate: "AllocateCluster"
         case .adopt: "AdoptCluster"
-        case .adoptRecord: "RebuildRecord"
+        case .rebuildRecord: "RebuildRecord"
         case .begin: "BeginBootstrap"
         case .start: "StartMember"
-        case .withdrawLaunch: "ResetFailedStart"
+        case .resetFailedStart: "ResetFailedStart"
         case .markBootstrapped: "CompleteBootstrap"
         case .stop: "StopMembers"
-        case .latch: "SetDesiredState"
+        case .setDesiredState: "SetDesiredState"
         case .discard: "TrashCluster"
-        case .retire: "MarkForRemoval"
-        case .recall: "CancelRemoval"
+        case .markForRemoval: "MarkForRemoval"
+        case .cancelRemoval: "CancelRemoval"
         case .restart: "RestartMember"
         case .moveLeader: "MoveLeader"
         case .remove: "RemoveMember"
@@ -22,19 +22,19 @@ extension Step {
         case .purge: "PurgeTrash"
         case .putAside: "MoveDirectoryAside"
         case .putBack: "MoveDirectoryBack"
-        case .enlist: "AllocateMember"
+        case .allocateMember: "AllocateMember"
         case .addLearner: "AddLearner"
-        case .adoptLearner: "RecordLearner"
+        case .recordLearner: "RecordLearner"
         case .promote: "PromoteLearner"
-        case .admit: "RecordVoter"
+        case .recordVoter: "RecordVoter"
         case .compareHashes: "CompareHashes"
         case .compact: "Compact"
         case .defragment: "Defragment"
         case .disarm: "DisarmAlarms"
         case .beginRollout: "BeginRollout"
-        case .relaunch: "UpdateMember"
-        case .correctLaunch: "ReconfigureMember"
-        case .accept: "MarkUpdated"
+        case .update: "UpdateMember"
+        case .reconfigure: "ReconfigureMember"
+        case .markUpdated: "MarkUpdated"
         case .rollBack: "RollBackMember"
         case .haltRollout: "HaltRollout"
         case .finishRollout: "CompleteRollout"
@@ -55,22 +55,20 @@ extension Step {
     /// separated by commas. Nil for a step on the cluster as a whole.
     package var target: String? {
         switch self {
-        case .start(let member, _), .withdrawLaunch(let member), .retire(let member, _),
-            .recall(let member), .restart(let member), .moveLeader(let member),
+        case .start(let member, _), .resetFailedStart(let member), .markForRemoval(let member, _),
+            .cancelRemoval(let member), .restart(let member), .moveLeader(let member),
             .trash(let member), .putAside(let member, _), .putBack(let member, _),
-            .addLearner(let member), .adoptLearner(let member, _), .promote(let member),
-            .admit(let member), .defragment(let member), .relaunch(let member),
-            .correctLaunch(let member, _), .accept(let member), .rollBack(let member, _):
+            .addLearner(let member), .recordLearner(let member, _), .promote(let member),
+            .recordVoter(let member), .defragment(let member), .update(let member),
+            .reconfigure(let member, _), .markUpdated(let member), .rollBack(let member, _):
             member
         case .remove(let id): "\(id)"
         case .chooseSurvivor(let member): member
         case .stop(let members): members.joined(separator: ",")
-        case .allocate, .adopt, .adoptRecord, .begin, .markBootstrapped, .latch, .discard, .purge,
-            .enlist, .compareHashes, .compact, .disarm, .beginRollout, .haltRollout, .finishRollout,
-            .beginRestore, .beginRecovery, .cancelRecovery, .salvage, .abandonSurvivor,
-            .skipSalvage,
-            .dropRestore, .buildSeed,
-            .retireOld:
+        case .allocate, .adopt, .rebuildRecord, .begin, .markBootstrapped, .setDesiredState,
+            .discard, .purge, .allocateMember, .compareHashes, .compact, .disarm, .beginRollout,
+            .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery, .salvage,
+            .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld:
             nil
         }
     }

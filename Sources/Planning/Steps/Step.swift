@@ -9,7 +9,7 @@ package enum Step: Hashable, Sendable {
     /// Record a running cluster that the operator did not start.
     case adopt(from: String)
     /// Save the record that the members' copies agree on.
-    indirect case adoptRecord(ClusterRecord)
+    indirect case rebuildRecord(ClusterRecord)
     /// Record the phase `started`, before any member runs.
     case begin
     case markBootstrapped
@@ -18,12 +18,12 @@ package enum Step: Hashable, Sendable {
 
     case start(member: String, as: InitialState)
     /// Record that a start failed before the member had written anything.
-    case withdrawLaunch(member: String)
+    case resetFailedStart(member: String)
     /// SIGTERM, then SIGKILL.
     case stop(members: [String])
     /// Stop one member, which a later plan starts again.
     case restart(member: String)
-    case latch(ClusterRecord.Desired)
+    case setDesiredState(ClusterRecord.Desired)
     /// Move all of the cluster's files to the trash.
     case discard
     /// Move a removed member's files to the trash, and drop it from the record.
@@ -38,17 +38,17 @@ package enum Step: Hashable, Sendable {
     // Membership.
 
     /// Choose a name and an address for one more member.
-    case enlist
+    case allocateMember
     case addLearner(member: String)
     /// Record the ID under which the cluster already lists a learner.
-    case adoptLearner(member: String, id: EtcdMemberID)
+    case recordLearner(member: String, id: EtcdMemberID)
     case promote(member: String)
     /// Record that a member votes.
-    case admit(member: String)
+    case recordVoter(member: String)
     /// Mark a member for removal.
-    case retire(member: String, Departure)
+    case markForRemoval(member: String, Departure)
     /// Cancel a member's removal.
-    case recall(member: String)
+    case cancelRemoval(member: String)
     /// Take a member off the member list.
     case remove(id: EtcdMemberID)
     case moveLeader(to: String)
@@ -65,11 +65,11 @@ package enum Step: Hashable, Sendable {
 
     indirect case beginRollout(EtcdCluster)
     /// Record a member's new configuration, and stop it.
-    case relaunch(member: String)
+    case update(member: String)
     /// Give a new configuration to a member that cannot run with its current one.
-    case correctLaunch(member: String, keepsEngine: Bool = false)
+    case reconfigure(member: String, keepsEngine: Bool = false)
     /// End a member's probation, and forget its previous configuration.
-    case accept(member: String)
+    case markUpdated(member: String)
     /// Return a member to its previous configuration, and halt the rollout.
     case rollBack(member: String, why: String)
     case haltRollout(why: String)
@@ -98,7 +98,7 @@ package enum Step: Hashable, Sendable {
     /// It is complete only when a process has exited.
     var endsProcess: Bool {
         switch self {
-        case .stop, .restart, .relaunch, .rollBack: true
+        case .stop, .restart, .update, .rollBack: true
         default: false
         }
     }
@@ -109,16 +109,16 @@ package enum Step: Hashable, Sendable {
     /// It takes a member out of service, or moves data that could serve.
     package var isDisruptive: Bool {
         switch self {
-        case .stop, .discard, .restart, .moveLeader, .remove, .trash, .defragment, .relaunch,
+        case .stop, .discard, .restart, .moveLeader, .remove, .trash, .defragment, .update,
             .rollBack:
             true
-        case .purge, .allocate, .adopt, .adoptRecord, .begin, .start, .withdrawLaunch,
-            .markBootstrapped, .latch, .retire, .recall, .putAside, .putBack, .enlist, .addLearner,
-            .adoptLearner, .promote, .admit, .compareHashes, .compact, .disarm, .beginRollout,
-            .correctLaunch, .accept, .haltRollout, .finishRollout, .beginRestore, .beginRecovery,
-            .cancelRecovery, .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage,
-            .dropRestore,
-            .buildSeed, .retireOld:
+        case .purge, .allocate, .adopt, .rebuildRecord, .begin, .start, .resetFailedStart,
+            .markBootstrapped, .setDesiredState, .markForRemoval, .cancelRemoval, .putAside,
+            .putBack, .allocateMember, .addLearner, .recordLearner, .promote, .recordVoter,
+            .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
+            .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery,
+            .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed,
+            .retireOld:
             false
         }
     }

@@ -29,13 +29,13 @@ extension ClusterView {
 
     /// Too few voters have their data to ever form a quorum.
     package var hasLostQuorum: Bool {
-        let unmanaged = record.strangers ?? []
+        let unmanaged = record.unmanagedVoters ?? []
         // A confirmed list proves a quorum, even if part of it is beyond the operator's reach.
         if voters.hasQuorum || !unmanaged.isEmpty && list != nil { return false }
         let presumed = presumedVoters
         // With the user's approval, a silent unmanaged voter counts as lost.
-        let others = record.startedStrangers.count { voter in
-            !record.isRecoveryApproved || seen.strangerProbes[voter.id] != nil
+        let others = record.startedUnmanagedVoters.count { voter in
+            !record.isRecoveryApproved || seen.unmanagedProbes[voter.id] != nil
         }
         let survivors = presumed.count { !$0.hasLostData } + others
         return !VoterSet.isMajority(survivors, of: presumed.count + unmanaged.count)
@@ -43,7 +43,7 @@ extension ClusterView {
 
     /// No voter has its data, managed or not.
     var hasLostAllData: Bool {
-        (record.startedStrangers.isEmpty || record.isRecoveryApproved)
+        (record.startedUnmanagedVoters.isEmpty || record.isRecoveryApproved)
             && presumedVoters.allSatisfy(\.hasLostData)
     }
 

@@ -111,7 +111,7 @@ extension MemberView.Health {
             self = member.hasLostData ? .dataLost : .down
         } else if member.probe.isServing {
             self = .healthy
-        } else if member.probe.verdict == .refusedMe {
+        } else if member.probe.verdict == .denied {
             self = .denied
         } else if let failing = member.failingSince, member.failures >= Self.minFailures {
             // No member can serve without a quorum, so the time counts from its return.

@@ -9,7 +9,7 @@ package struct VoterSet: Hashable, Sendable {
     package init(_ list: MemberList?, _ seen: Observation) {
         ids = Set(list?.entries.filter { !$0.isLearner }.map(\.id) ?? [])
         let managed = seen.serving.compactMap(\.probe.memberID)
-        healthy = seen.servingStrangers.union(managed).intersection(ids)
+        healthy = seen.servingUnmanagedIDs.union(managed).intersection(ids)
     }
 
     package init(_ seen: Observation) {

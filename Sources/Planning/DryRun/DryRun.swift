@@ -2,7 +2,7 @@ package import ClusterAPI
 
 /// A cluster without processes in which every step succeeds at once: it shows what the rules do
 /// about it, from the first step to the last, without doing it.
-package struct Rehearsal {
+package struct DryRun {
     package var seen: Observation
     /// What keeps a member from running; nil for one that comes up.
     package var flaw: (LaunchRecord) -> String? = { _ in nil }
@@ -10,7 +10,7 @@ package struct Rehearsal {
     package private(set) var mostAway = 0
     /// At some point the healthy voters were not a quorum.
     package private(set) var losesQuorum = false
-    /// A step that nobody knows how to rehearse; all ends with it.
+    /// A step that cannot be simulated; the dry run ends with it.
     package private(set) var surprise: Step?
     /// What members run at first.
     private let program: LaunchRecord
@@ -48,12 +48,12 @@ package struct Rehearsal {
                 directory: .intact,
                 process: member.adopted == nil ? .running(processID: 1, since: .zero) : .adopted
             )
-            observed.probe = Rehearsal.answer(of: member, in: record, ledBy: leaderID)
+            observed.probe = DryRun.answer(of: member, in: record, ledBy: leaderID)
             let isOnProbation = !member.isVoter || member.lastGood != nil
             observed.servingSince = isOnProbation ? now.monotonic : .zero
             return observed
         }
-        seen.memberList = Rehearsal.list(of: record)
+        seen.memberList = DryRun.list(of: record)
         self.init(seen)
     }
 
@@ -122,20 +122,20 @@ package struct Rehearsal {
                 sha256: isNew ? "new" : program.sha256
             )
             change { $0.rollout = rollout }
-        case .relaunch(let name):
+        case .update(let name):
             let next = record.member(name).flatMap(record.wantedLaunch)
             change { $0.update(name) { $0.next = next } }
             end(name, .stopped)
-        case .correctLaunch(let name, let keepsEngine):
+        case .reconfigure(let name, let keepsEngine):
             if let member = record.member(name) {
-                change { $0.correctLaunch(of: member, keepsEngine: keepsEngine) }
+                change { $0.reconfigure(member, keepsEngine: keepsEngine) }
             }
             // What it did with the one before says nothing about this.
             if let index = seen.members.firstIndex(where: { $0.name == name }) {
                 seen.members[index].exits = ExitHistory()
             }
-        case .withdrawLaunch(let name): change { $0.update(name) { $0.launched = false } }
-        case .accept(let name): change { $0.update(name) { $0.lastGood = nil } }
+        case .resetFailedStart(let name): change { $0.update(name) { $0.launched = false } }
+        case .markUpdated(let name): change { $0.update(name) { $0.lastGood = nil } }
         case .rollBack(let name, let why):
             if let member = record.member(name) { change { $0.rollBack(member, why: why) } }
             end(name, .stopped)
@@ -168,10 +168,10 @@ package struct Rehearsal {
 
     private mutating func changeMembers(_ step: Step) {
         switch step {
-        case .enlist:
+        case .allocateMember:
             let spec = ClusterView(record, seen).specForNewMembers
             let slot = freeSlot(in: spec.network)
-            change { $0.enlist(in: slot, on: $0.nextDisk(of: spec)) }
+            change { $0.allocateMember(in: slot, on: $0.nextDisk(of: spec)) }
             if let name = record.members.last?.name {
                 seen.members.append(MemberObservation(name: name, directory: .gone))
             }
@@ -190,10 +190,10 @@ package struct Rehearsal {
             if let index = seen.memberList?.entries.firstIndex(where: { $0.id == id }) {
                 seen.memberList?.entries[index].isLearner = false
             }
-        case .admit(let name): change { $0.update(name) { $0.isVoter = true } }
-        case .retire(let name, let departure):
+        case .recordVoter(let name): change { $0.update(name) { $0.isVoter = true } }
+        case .markForRemoval(let name, let departure):
             change { $0.update(name) { $0.departure = departure } }
-        case .recall(let name): change { $0.update(name) { $0.departure = nil } }
+        case .cancelRemoval(let name): change { $0.update(name) { $0.departure = nil } }
         case .remove(let id): seen.memberList?.entries.removeAll { $0.id == id }
         case .stop(let names): for name in names { end(name, .stopped) }
         case .trash(let name):
@@ -247,10 +247,10 @@ package struct Rehearsal {
         seen.members[index].process = .running(processID: 7, since: now)
         seen.members[index].directory = .intact
         seen.members[index].servingSince = now
-        seen.members[index].probe = Rehearsal.answer(of: member, in: record, ledBy: leader)
+        seen.members[index].probe = DryRun.answer(of: member, in: record, ledBy: leader)
         if seen.memberList == nil, VoterSet.isMajority(seen.serving.count, of: record.members.count)
         {
-            seen.memberList = Rehearsal.list(of: record)
+            seen.memberList = DryRun.list(of: record)
         }
     }
 

@@ -1,8 +1,8 @@
 import ClusterAPI
 import Planning
 
-/// What tests say to a rehearsal.
-extension Rehearsal {
+/// Test helpers for driving a dry run.
+extension DryRun {
     init(_ spec: ClusterSpec = ClusterSpec(), replicas: Int = 3) {
         var wanted = spec
         wanted.replicas = replicas
@@ -34,7 +34,7 @@ extension Rehearsal {
     /// Goes on until there is nothing to do for a minute, and returns what was done.
     mutating func settle() -> [String] {
         let done = run().map(\.step.description)
-        if let surprise { fatalError("not rehearsed: \(surprise)") }
+        if let surprise { fatalError("not simulated: \(surprise)") }
         return done
     }
 

@@ -1,11 +1,12 @@
 import ClusterAPI
 
-/// A voter that somebody else has added to the cluster, as with `etcdctl member add`.
+/// A voter that was added outside the operator, for example with `etcdctl member add`.
 ///
-/// Its vote counts like any other. Nobody here can start it, or tell what it knows.
-package struct Stranger: Hashable, Sendable, Codable {
+/// It counts toward the quorum like any other, but the operator cannot start it or inspect its
+/// data.
+package struct UnmanagedVoter: Hashable, Sendable, Codable {
     package var id: EtcdMemberID
-    /// Empty of one that has never started: it can know nothing.
+    /// Empty if the voter has never started, in which case it has no data.
     package var name: String
     package var clientURLs: [String]
 
@@ -22,10 +23,13 @@ package struct Stranger: Hashable, Sendable, Codable {
 }
 
 extension ClusterRecord {
-    /// Voters of somebody else's that may know what no member here does.
-    package var startedStrangers: [Stranger] { (strangers ?? []).filter(\.hasStarted) }
+    /// The unmanaged voters that may have writes that no managed member has.
+    package var startedUnmanagedVoters: [UnmanagedVoter] {
+        (unmanagedVoters ?? []).filter(\.hasStarted)
+    }
 
-    /// Who is listed and is no member that we know, nor one that we have just added or removed.
+    /// The listed members that are not in the record, other than those that the operator has just
+    /// added or removed.
     func unknown(on list: MemberList) -> [MemberList.Entry] {
         let joining = members.filter { $0.id == nil }.map(\.peerURL)
         return list.entries.filter { entry in
@@ -36,22 +40,22 @@ extension ClusterRecord {
 }
 
 extension Observation {
-    /// The voters of somebody else's, as they are to be written down; nil where nobody has told of
-    /// any list.
-    package func foundStrangers(_ record: ClusterRecord) -> [Stranger]? {
+    /// The unmanaged voters to record; nil if no member list of this cluster is available, or the
+    /// cluster is being bootstrapped or rebuilt.
+    package func observedUnmanagedVoters(_ record: ClusterRecord) -> [UnmanagedVoter]? {
         guard record.phase == .bootstrapped, record.recovery == nil,
             let list = memberList ?? leaderlessList, list.clusterID == record.clusterID
         else { return nil }
         let found = record.unknown(on: list).filter { entry in
             if entry.isLearner { return false }
-            // One that was just added may still start. Until its time is over it is waited for.
-            let since = strangers[entry.id] ?? now.monotonic
+            // A newly added voter may still start, so wait for it until `replaceAfter`.
+            let since = unmanagedSince[entry.id] ?? now.monotonic
             return !entry.name.isEmpty || now.monotonic - since >= spec.healing.replaceAfter
         }
-        .map { Stranger(id: $0.id, name: $0.name, clientURLs: $0.clientURLs) }
+        .map { UnmanagedVoter(id: $0.id, name: $0.name, clientURLs: $0.clientURLs) }
         if memberList != nil { return found }
-        // Who knows no leader may not know of everybody; but who has started by then, has.
-        var known = record.strangers ?? []
+        // A leaderless list may be incomplete, so it only adds voters or marks them as started.
+        var known = record.unmanagedVoters ?? []
         for new in found {
             guard let index = known.firstIndex(where: { $0.id == new.id }) else {
                 known.append(new)

@@ -1,13 +1,13 @@
 package import ClusterAPI
 
 /// Backup work that runs in the background.
-package enum BackupErrand: Hashable, Sendable {
+package enum BackgroundJob: Hashable, Sendable {
     /// Take a full backup.
     case take(BackupOrder)
     /// Check what the store holds.
-    case look
+    case checkStore
     /// Write the delta log, until something ends it.
-    case follow
+    case writeDeltaLog
     /// Fetch and verify the snapshot of a restore.
     case fetch(ClusterSpec.Restore)
     /// Restore the latest backup into a scratch member.
@@ -23,20 +23,20 @@ package enum BackupErrand: Hashable, Sendable {
 
     package var kind: Kind {
         switch self {
-        case .take, .look: .upkeep
-        case .follow: .following
+        case .take, .checkStore: .upkeep
+        case .writeDeltaLog: .following
         case .fetch: .fetching
         case .drill: .drilling
         }
     }
 }
 
-extension BackupErrand: CustomStringConvertible {
+extension BackgroundJob: CustomStringConvertible {
     package var description: String {
         switch self {
         case .take(let order): "take a backup: \(order.reason)"
-        case .look: "check the backup store"
-        case .follow: "start the delta log"
+        case .checkStore: "check the backup store"
+        case .writeDeltaLog: "start the delta log"
         case .fetch(let restore): "fetch the snapshot for restore \(restore.id)"
         case .drill: "run a restore drill"
         }
