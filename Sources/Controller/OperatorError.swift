@@ -1,8 +1,8 @@
 import ClusterAPI
 
 /// Why the operator cannot do something: what happened, where, and what to do about it.
-package struct OperatorError: Error, Hashable, Sendable, CustomStringConvertible {
-    package enum Code: String, Hashable, Sendable {
+package struct OperatorError: Error, Hashable, Sendable, Codable, CustomStringConvertible {
+    package enum Code: String, Hashable, Sendable, Codable {
         /// An invalid path or argument.
         case usage
         /// The state directory, or a file in it, cannot be used.

@@ -68,7 +68,7 @@ extension Executor {
                 program: pinned.program,
                 sha256: pinned.sha256,
                 arguments: flags.arguments(member),
-                restartedAt: spec.restartedAt
+                spec: spec
             )
             started.update(member.name) { $0.launch = launch }
         }

@@ -35,7 +35,7 @@ extension Executor {
                 at: volumes.location(of: name)
             )
         }
-        try await runtime.provide(for: member)
+        if let pending = try await runtime.provide(for: member) { return .notYet(pending) }
         try await volumes.stamp(name, in: record)
         let executable = try await binary(for: name, launch, record)
         if found == .intact, !launch.isEmbedded {
@@ -92,7 +92,7 @@ extension Executor {
             program: pinned.program,
             sha256: pinned.sha256,
             arguments: MemberFlags(record: record, spec: spec).arguments(member, joining: list),
-            restartedAt: spec.restartedAt
+            spec: spec
         )
         record.update(name) { $0.launch = launch }
         return nil

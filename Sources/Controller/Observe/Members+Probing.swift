@@ -5,7 +5,12 @@ extension Members {
     /// Probes all running members and unmanaged voters in parallel. The member list is that of the
     /// first healthy voter; the alarms are those of all healthy voters.
     func probeCluster(_ seen: inout Observation, _ record: ClusterRecord) async {
-        let running = record.members.indices.filter { seen.members[$0].isRunning }
+        let running = record.members.indices.filter { index in
+            let member = seen.members[index]
+            // Its etcd may be serving even though the runtime cannot reach it.
+            let mayRun = member.process == .unreachable && record.members[index].launched
+            return member.isRunning || mayRun
+        }
         async let unmanaged = probeUnmanagedVoters(record)
         let results = await look(at: running.map { record.members[$0].clientURL })
         for (id, url, probe) in await unmanaged {

@@ -53,7 +53,9 @@ package protocol Runtime: Sendable {
 
     /// Makes ready everything that a start needs, and throws if the member could not run. Called
     /// before the start is recorded, so that a failure here leaves the member unlaunched.
-    func provide(for member: ClusterRecord.Member) async throws(OperatorError)
+    ///
+    /// - Returns: What the start has to wait for; nil if it can go ahead.
+    func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String?
 
     /// Starts a member, unless its data is in use.
     ///

@@ -26,7 +26,7 @@ package protocol VolumeReader: Sendable {
     func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool
 }
 
-package struct VolumeObservation: Hashable, Sendable {
+package struct VolumeObservation: Hashable, Sendable, Codable {
     package var state: DirectoryState
     /// Why the data counts as in use although the runtime has no process for it.
     package var lockedBy: String?

@@ -178,7 +178,7 @@ package final class LocalRuntime: ProcessHost {
     private func checkUnused(_ data: String) throws(OperatorError) {
         switch process(using: data) {
         // Whom nobody here has started is no process of this runtime.
-        case .none, .adopted: break
+        case .none, .adopted, .unreachable: break
         case .running(let id, _):
             throw OperatorError(
                 .process,

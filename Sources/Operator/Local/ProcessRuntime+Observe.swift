@@ -55,7 +55,7 @@ extension ProcessRuntime {
             switch processes.process(using: data) {
             case .running(let id, _): "process \(id) is using \(data)"
             case .foreign(let why): "\(data) (\(why))"
-            case .none, .adopted: data
+            case .none, .adopted, .unreachable: data
             }
         }
     }

@@ -65,11 +65,12 @@ package final class ProcessRuntime: Runtime {
 
     // MARK: - Starting and stopping
 
-    package func provide(for member: ClusterRecord.Member) async throws(OperatorError) {
+    package func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String? {
         try ports.probe([member.slot])
-        guard let arguments = (member.next ?? member.launch)?.arguments else { return }
+        guard let arguments = (member.next ?? member.launch)?.arguments else { return nil }
         let resolved = try ListenAddress.resolve(in: arguments, host: member.slot.address)
         resolvedArguments.withLock { $0[arguments] = resolved }
+        return nil
     }
 
     package func start(

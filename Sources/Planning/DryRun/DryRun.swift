@@ -226,7 +226,7 @@ package struct DryRun {
                         program: rollout?.program ?? program.program,
                         sha256: rollout?.sha256 ?? program.sha256,
                         arguments: flags.arguments(member, joining: list),
-                        restartedAt: spec.restartedAt
+                        spec: spec
                     )
                 }
                 member.takeNextLaunch()

@@ -63,7 +63,7 @@ extension DisruptionBudget {
         _ cause: Departure.Cause
     ) -> (reason: Reason, text: String)? {
         let voters = cluster.voters
-        if let unknown = cluster.memberWithUnknownData {
+        if let unknown = cluster.memberWithUnreadableData {
             return held("not replacing it while the state of \(unknown.name)'s data is unknown")
         }
         // One removal at a time, unless the earlier one cannot finish until this member is gone.

@@ -80,7 +80,13 @@ struct DisruptionBudget {
         cluster.members.contains { voter in
             guard voter.votes, voter.name != member?.name else { return false }
             if voter.observed.isStopping { return !voter.isStuck }
-            if voter.isRunning { return voter.health == .starting }
+            if voter.isRunning {
+                // Its Pod may be terminating.
+                return voter.health == .starting || voter.absence?.isTransient == true
+            }
+            if voter.health == .unreachable {
+                return !cluster.isUnreachable(voter, for: cluster.spec.healing.unhealthyAfter)
+            }
             guard let stoppedAt = voter.observed.stoppedAt else { return false }
             return cluster.elapsed(since: stoppedAt) < cluster.spec.healing.unhealthyAfter
         }
@@ -89,8 +95,7 @@ struct DisruptionBudget {
     // MARK: - Stops and files
 
     private func mayStop(_ member: MemberView) -> Bool {
-        if cluster.record.desired != .up || cluster.record.recovery != nil { return true }
-        if cluster.spec.replicas == 0, !cluster.record.isAdopting { return true }
+        if !cluster.isMeantToRun || cluster.record.recovery != nil { return true }
         return member.directoryOwner != nil || isUnlisted(member)
     }
 
@@ -103,8 +108,9 @@ struct DisruptionBudget {
         cluster.record.desired == .deleted && cluster.members.allSatisfy(isAtRest)
     }
 
+    /// An unreachable member cannot be stopped, but its removal has fenced it.
     private func mayTrash(_ member: MemberView) -> Bool {
-        isUnlisted(member) && isAtRest(member)
+        isUnlisted(member) && (isAtRest(member) || member.observed.process == .unreachable)
             && findings.blocked[member.name]?.reason != .foreignData
     }
 
@@ -174,6 +180,9 @@ struct DisruptionBudget {
         guard let list = cluster.list else { return "for a quorum to confirm the member list" }
         if let name = findings.blocked.keys.min() {
             return "for the problem with \(name) to be resolved"
+        }
+        if let member = cluster.members.first(where: { $0.absence != nil }) {
+            return "for \(member.name) to be reachable"
         }
         guard voters.isFullyHealthy else {
             return "for all voters to be healthy (\(voters.healthy.count) of \(voters.count) are)"

@@ -1,5 +1,5 @@
 /// Why a process ended (safety rule 15). Only `corruption` says anything about the data.
-package enum ExitCause: Hashable, Sendable {
+package enum ExitCause: Hashable, Sendable, Codable {
     /// It ended by itself and without complaint.
     case clean
     /// The operator had asked it to.

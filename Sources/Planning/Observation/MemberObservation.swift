@@ -70,7 +70,7 @@ package struct MemberObservation: Hashable, Sendable {
 
 /// The state of a member's data directory (safety rule 5). Only `damaged` and `gone` mean data
 /// loss, and they need positive evidence; anything uncertain is `unknown`.
-package enum DirectoryState: Hashable, Sendable {
+package enum DirectoryState: Hashable, Sendable, Codable {
     /// It has a WAL and the member's identity.
     case intact
     /// The member has written nothing. The identity, if there is one, is the member's.
@@ -87,13 +87,28 @@ package enum DirectoryState: Hashable, Sendable {
     case foreign(String)
     /// It cannot be read: a lost mount, permissions, an I/O error.
     case unknown(String)
+    /// It is on another machine or volume that the operator cannot reach. That is not a loss, but
+    /// while a quorum serves, the member is replaced after `spec.healing.replaceAfter`.
+    case unreachable(Absence)
 
     /// It holds no data: it is empty or gone.
     var isBlank: Bool { self == .empty || self == .gone }
 }
 
+/// Why a member's data is out of reach.
+package struct Absence: Hashable, Sendable, Codable {
+    package var message: String
+    /// It is expected to end by itself, as when a Pod starts.
+    package var isTransient: Bool
+
+    package init(_ message: String, isTransient: Bool) {
+        self.message = message
+        self.isTransient = isTransient
+    }
+}
+
 /// The last entry in a stopped member's WAL.
-package struct WALEnd: Hashable, Sendable, CustomStringConvertible {
+package struct WALEnd: Hashable, Sendable, Codable, CustomStringConvertible {
     package let term: UInt64
     package let index: UInt64
     /// The last index that the member knew to be committed.
@@ -121,6 +136,8 @@ package enum ProcessState: Hashable, Sendable {
     /// A member of an adopted cluster, which is expected to run outside the operator. It is probed,
     /// but never started or stopped.
     case adopted
+    /// The runtime cannot tell. The member counts as running while it responds to probes.
+    case unreachable
 }
 
 /// The result of probing a member.
@@ -176,6 +193,7 @@ extension MemberObservation {
     package var isRunning: Bool {
         switch process {
         case .running, .adopted: true
+        case .unreachable: probe.memberID != nil
         case .none, .foreign: false
         }
     }

@@ -94,6 +94,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         package let block: Int
         /// The index of the pair in the block, from 0.
         package let number: Int
+        /// Set where each member has a host name of its own in this DNS domain.
+        package let domain: String?
 
         /// The number of pairs in a block: enough for nine members and one replacement.
         package static let count = 10
@@ -102,6 +104,15 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
             self.address = address
             self.block = block
             self.number = number
+            domain = nil
+        }
+
+        /// A member's own host name, with etcd's standard ports.
+        package init(member: String, domain: String) {
+            address = "\(member).\(domain)"
+            block = 2379
+            number = 0
+            self.domain = domain
         }
 
         package var clientPort: Int { block + 2 * number }
@@ -277,6 +288,8 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
     /// The `spec.restartedAt` that this was created from. A new value changes the record, and so
     /// causes a restart.
     package var restartedAt: String?
+    /// The `spec.pod` that it runs with; nil for the default.
+    package var pod: ClusterSpec.Pod?
 
     package init(
         program: String,
@@ -288,6 +301,17 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
         self.sha256 = sha256
         self.arguments = arguments
         self.restartedAt = restartedAt
+    }
+
+    /// Takes the rest from the spec that the arguments were made from.
+    package init(program: String, sha256: String, arguments: [String], spec: ClusterSpec) {
+        self.init(
+            program: program,
+            sha256: sha256,
+            arguments: arguments,
+            restartedAt: spec.restartedAt
+        )
+        pod = spec.pod.isDefault ? nil : spec.pod
     }
 }
 

@@ -43,7 +43,8 @@ extension LaunchRecord {
         func rest(_ launch: LaunchRecord) -> [String] {
             launch.arguments.filter { !$0.hasPrefix("--initial-cluster=") }
         }
-        return program == other.program && sha256 == other.sha256 && rest(self) == rest(other)
+        return program == other.program && sha256 == other.sha256 && pod == other.pod
+            && rest(self) == rest(other)
     }
 
     fileprivate func milliseconds(_ flag: String) -> Duration? {
@@ -81,7 +82,7 @@ extension ClusterRecord {
             program: rollout.program,
             sha256: rollout.sha256,
             arguments: MemberFlags(record: self, spec: spec).arguments(member, insteadOf: launch),
-            restartedAt: spec.restartedAt
+            spec: spec
         )
     }
 
@@ -102,7 +103,9 @@ extension ClusterRecord {
         let disks = (rollout?.target ?? applied).spec.storage.paths
         let isOnItsDisk = member.disk.map(disks.contains) ?? disks.isEmpty
         if !isOnItsDisk { return true }
-        guard let network = rollout?.target.spec.network else { return false }
+        guard member.slot.domain == nil, let network = rollout?.target.spec.network else {
+            return false
+        }
         return member.slot.address != network.address
             || network.basePort != 0 && member.slot.block != network.basePort
     }
@@ -134,7 +137,7 @@ extension ClusterRecord {
             program: launch.program,
             sha256: launch.sha256,
             arguments: flags.arguments(member, insteadOf: launch),
-            restartedAt: spec.restartedAt
+            spec: spec
         )
     }
 

@@ -99,12 +99,8 @@ extension ClusterRecord {
         var next = self
         next.succeed(with: first, clusterID: newID, token: source.token)
         let flags = MemberFlags(record: next, spec: next.applied.spec)
-        next.members[0].launch = LaunchRecord(
-            program: launch.program,
-            sha256: launch.sha256,
-            arguments: flags.arguments(first, like: launch),
-            restartedAt: launch.restartedAt
-        )
+        next.members[0].launch = launch
+        next.members[0].launch?.arguments = flags.arguments(first, like: launch)
         return next
     }
 

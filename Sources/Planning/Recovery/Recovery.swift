@@ -116,14 +116,16 @@ extension Recovery {
 
 extension ClusterRecord {
     /// The first member of the new cluster, and that cluster's ID. It takes the slot of the
-    /// survivor, which never runs again.
+    /// survivor, which never runs again, unless members have host names of their own.
     package func seed(of source: Recovery.Source) -> (member: Member, clusterID: String)? {
         guard let survivor = member(source.survivor) else { return nil }
-        let identity = ExpectedIdentity(peerURLs: [survivor.peerURL], token: source.token)
+        let seedName = "\(name)-\(nextOrdinal)"
+        let slot = survivor.slot.domain.map { Slot(member: seedName, domain: $0) } ?? survivor.slot
+        let identity = ExpectedIdentity(peerURLs: [slot.peerURL], token: source.token)
         let seed = Member(
-            name: "\(name)-\(nextOrdinal)",
+            name: seedName,
             ordinal: nextOrdinal,
-            slot: survivor.slot,
+            slot: slot,
             id: identity.memberIDs[0],
             launched: true,
             hasLog: true

@@ -50,6 +50,9 @@ extension ClusterView {
         guard spec.adopt == nil, members.count == spec.replicas,
             SpecDifference.all(of: record, to: spec).isEmpty
         else { return [allocate(spec, because: "the spec changed before any member was started")] }
+        if let member = members.first(where: { $0.health == .unreachable }) {
+            return [awaitReachable(member).during(.bootstrapping)]
+        }
         for member in members where !member.directory.isBlank || member.isRunning {
             let trace =
                 member.directory.isBlank

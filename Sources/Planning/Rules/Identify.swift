@@ -47,6 +47,14 @@ extension ClusterView {
             let message = "\(name) is running but could not be restarted if it exits: \(why)"
             findings.note(.degraded, .directoryUnknown, message, member: name)
         case .unknown(let why): findings.block(name, .directoryUnknown, "\(name): \(why)")
+        case .unreachable(let absence):
+            guard isMeantToRun || member.observed.process == .unreachable else { return }
+            let message = "\(name): \(absence.message)"
+            if absence.isTransient {
+                findings.note(.underway, .memberPending, message, member: name)
+            } else {
+                findings.note(.degraded, .memberUnreachable, message, member: name)
+            }
         case .intact, .empty, .damaged, .gone, .aside: return
         }
     }

@@ -10,7 +10,10 @@ extension ClusterView {
         guard let list, voters.hasQuorum, let member = members.first(where: \.isJoining),
             findings.blocked[member.name] == nil
         else { return [] }
-        if member.lifecycle == .planned { return add(member, to: list, &findings) }
+        if member.lifecycle == .planned {
+            // A learner that cannot start would keep any other from being added.
+            return member.health == .unreachable ? [] : add(member, to: list, &findings)
+        }
         if voters.contains(member.id) {
             let why = "the cluster lists \(member.name) as a voter"
             return [.act(.recordVoter(member: member.name), because: why)]

@@ -35,7 +35,7 @@ extension ClusterView {
         }
         guard let id = (list.entry(member.id) ?? unstarted)?.id else {
             // An adopted member exits by itself once it is removed, as every etcd does.
-            let mustStop = member.isRunning && member.owner == .managed
+            let mustStop = member.observed.startedAt != nil
             let step: Step = mustStop ? .stop(members: [name]) : .trash(member: name)
             return [.act(step, because: "\(name) is no longer a member: \(departure.why)")]
         }

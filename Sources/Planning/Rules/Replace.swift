@@ -3,8 +3,8 @@ import ClusterAPI
 extension ClusterView {
     /// Marks members that cannot recover for removal; `scale` then adds new ones.
     ///
-    /// Only lost or wrong data, or a hang that survives a restart, leads here. Any other fault
-    /// would stop the replacement too (safety rule 15, classified exits).
+    /// Only lost or wrong data, a hang that survives a restart, or a long absence leads here. Any
+    /// other fault would stop the replacement too (safety rule 15, classified exits).
     func replaceFailedMembers(_ findings: Findings) -> [Proposal] {
         guard voters.hasQuorum else { return [] }
         return staying.compactMap { member in
@@ -24,6 +24,13 @@ extension ClusterView {
         if findings.losses.isEmpty, hasLostItsFilesAlone(member) {
             let why = "\(name) is running, but its data files were deleted"
             return Departure(.dataLost, why, at: now)
+        }
+        // A planned member is left alone: its replacement would be no easier to place.
+        if member.lifecycle != .planned, isUnreachable(member, for: spec.healing.replaceAfter) {
+            let duration = seconds(since: member.observed.unservedSince)
+            let why =
+                "\(name) has been unreachable for \(duration): \(member.absence?.message ?? "")"
+            return Departure(.unhealthy, why, at: now)
         }
         guard member.lifecycle == .voter, member.health == .unresponsive,
             findings.blocked[name] == nil, member.observed.hasFailedRestart,

@@ -58,6 +58,7 @@ extension ClusterView {
         members.lazy.compactMap { member in
             switch member.directory {
             case .unknown(let why), .foreign(let why): "\(member.name): \(why)"
+            case .unreachable(let absence): "\(member.name): \(absence.message)"
             case .intact, .empty, .damaged, .gone, .misplaced, .aside: nil
             }
         }.first

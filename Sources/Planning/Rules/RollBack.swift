@@ -21,7 +21,7 @@ extension ClusterView {
         case .pending where member.isRunning: return nil
         case .pending, .probation:
             if member.observed.hasServed, member.isRunning, cannotDowngrade(member) { return nil }
-            guard let failure = member.isRunning ? hang(of: member) : crashLoop(of: member) else {
+            guard let failure = member.isRunning ? hang(of: member) : failedStart(of: member) else {
                 return nil
             }
             let why = "\(name) \(failure)"
@@ -65,6 +65,15 @@ extension ClusterView {
         }
         let duration = seconds(since: member.observed.failingSince)
         return "has been unhealthy for \(duration) with the new configuration"
+    }
+
+    /// A new image or Pod template can keep the member from being placed at all.
+    private func failedStart(of member: MemberView) -> String? {
+        guard let absence = member.absence else { return crashLoop(of: member) }
+        guard !absence.isTransient, isUnreachable(member, for: spec.healing.unhealthyAfter) else {
+            return nil
+        }
+        return "cannot start with the new configuration: \(absence.message)"
     }
 
     private func crashLoop(

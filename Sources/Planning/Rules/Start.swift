@@ -45,7 +45,18 @@ extension ClusterView {
             )
             findings.waitIfIdle(wait)
         }
+        if let member = staying.first(where: { $0.health == .unreachable }) {
+            findings.waitIfIdle(awaitReachable(member))
+        }
         return []
+    }
+
+    func awaitReachable(_ member: MemberView) -> Proposal {
+        .wait(
+            for: "\(member.name) to be reachable",
+            because: "\(member.name): \(member.absence?.message ?? "its state is unknown")",
+            recheckAfter: member.absence?.isTransient == true ? .milliseconds(300) : .seconds(2)
+        )
     }
 
     private func shouldRun(_ member: MemberView) -> Bool {

@@ -22,7 +22,7 @@ import ClusterAPI
 enum StartDecision: Hashable {
     case start(InitialState)
     case withdraw
-    /// It must first be added to the member list, or its directory moved back.
+    /// It must first be added to the member list, or its directory be moved back or reachable.
     case notYet
     /// Its data is gone for good, and it must be replaced.
     case lost(Departure.Cause, message: String)
@@ -35,7 +35,7 @@ enum StartDecision: Hashable {
         case .misplaced(let owner):
             let message = "the directory at \(name)'s path belongs to \(owner)"
             self = .refuse(.foreignData, message: message)
-        case .aside: self = .notYet
+        case .aside, .unreachable: self = .notYet
         case .unknown(let why): self = .refuse(.directoryUnknown, message: "\(name): \(why)")
         case .damaged(let why):
             let message = "\(name)'s data is damaged (\(why)), so it will not be restarted"

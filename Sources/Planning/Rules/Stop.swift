@@ -35,6 +35,10 @@ extension ClusterView {
     ) -> Proposal? {
         let running = members.filter(\.isStoppable)
         if running.isEmpty {
+            // An unreachable member may still be running.
+            if let member = members.first(where: { $0.observed.process == .unreachable }) {
+                return awaitReachable(member).during(phase)
+            }
             return dataInUse.map { .refuse(.foreignProcess, because: $0, refusedPhase ?? phase) }
         }
         // Without a quorum no member is healthy, but each still names its last leader.

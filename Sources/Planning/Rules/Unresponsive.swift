@@ -12,7 +12,7 @@ extension ClusterView {
             return [.act(.restart(member: name), because: "\(name) is still shutting down")]
         }
         return members.compactMap { member in
-            guard member.health == .unresponsive, member.owner == .managed,
+            guard member.health == .unresponsive, member.isStoppable,
                 !member.observed.isStopping, findings.blocked[member.name] == nil,
                 let why = list == nil ? silence(of: member) : failure(ofVoter: member)
             else { return nil }

@@ -111,6 +111,9 @@ private func health(of member: MemberObservation, _ seen: Observation) -> Member
     case .adopted: since = .zero
     case .foreign: return .unknown
     case .none: return .stopped
+    case .unreachable:
+        guard member.isRunning else { return .unknown }
+        since = .zero
     }
     if seen.serving.contains(where: { $0.name == member.name }) { return .healthy }
     let failing = seen.now.monotonic - (member.failingSince ?? since)
@@ -120,10 +123,13 @@ private func health(of member: MemberObservation, _ seen: Observation) -> Member
 
 private func message(of member: MemberObservation) -> String {
     if !member.probe.message.isEmpty, member.isRunning { return member.probe.message }
-    if !member.isRunning, let exit = member.exits.last { return "\(exit.cause)" }
+    if member.process != .unreachable, !member.isRunning, let exit = member.exits.last {
+        return "\(exit.cause)"
+    }
     return switch member.directory {
     case .damaged(let why), .foreign(let why), .unknown(let why): why
     case .misplaced(let owner): "the directory at its path belongs to \(owner)"
+    case .unreachable(let absence): absence.message
     case .intact, .empty, .gone, .aside: ""
     }
 }

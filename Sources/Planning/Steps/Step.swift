@@ -125,7 +125,7 @@ package enum Step: Hashable, Sendable {
 }
 
 /// The value of `--initial-cluster-state`.
-package enum InitialState: String, Hashable, Sendable {
+package enum InitialState: String, Hashable, Sendable, Codable {
     case new
     case existing
 }

@@ -50,6 +50,11 @@ extension ClusterView {
     /// A stopped member whose data is neither known to be intact nor proven lost. One is enough to
     /// forbid every step that assumes a loss (safety rule 5, proven loss).
     var memberWithUnknownData: MemberView? {
+        memberWithUnreadableData ?? members.first { $0.health == .unreachable }
+    }
+
+    /// The same, except for members that are only out of reach: a quorum can replace those.
+    var memberWithUnreadableData: MemberView? {
         members.first { $0.health == .down && $0.directory != .intact }
     }
 

@@ -30,6 +30,9 @@ package struct ClusterView: Sendable {
 
     var spec: ClusterSpec { seen.spec }
 
+    /// Neither `down`, a deletion nor `replicas: 0` keeps the members stopped.
+    var isMeantToRun: Bool { record.desired == .up && (spec.replicas > 0 || record.isAdopting) }
+
     /// The members that are not marked for removal.
     var staying: [MemberView] { members.filter { !$0.isLeaving } }
 
@@ -50,6 +53,14 @@ package struct ClusterView: Sendable {
     /// For messages: `90s`.
     func seconds(since moment: Duration?) -> String {
         "\(elapsed(since: moment ?? seen.now.monotonic).components.seconds)s"
+    }
+
+    /// An unreachable member has not served for this long.
+    func isUnreachable(_ member: MemberView, for duration: Duration) -> Bool {
+        guard member.health == .unreachable, let since = member.observed.unservedSince else {
+            return false
+        }
+        return elapsed(since: since) >= duration
     }
 
     /// A member that is marked for removal is off the member list, and its vote is not needed.

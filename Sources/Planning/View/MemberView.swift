@@ -25,6 +25,8 @@ package struct MemberView: Sendable {
         case down
         /// It does not run, and its data is proven damaged or gone.
         case dataLost
+        /// It does not respond, and its data is out of the operator's reach.
+        case unreachable
     }
 
     enum Update {
@@ -72,6 +74,10 @@ package struct MemberView: Sendable {
     var directory: DirectoryState { observed.directory }
     var isRunning: Bool { observed.isRunning }
 
+    var absence: Absence? {
+        if case .unreachable(let absence) = directory { absence } else { nil }
+    }
+
     var isJoining: Bool { lifecycle == .planned || lifecycle == .learner }
     var isLeaving: Bool { lifecycle == .removing || lifecycle == .removed }
 
@@ -86,7 +92,7 @@ package struct MemberView: Sendable {
     var isLeaderless: Bool { health == .unresponsive && probe.verdict == .noLeader }
 
     /// The operator can stop it, and has reason to expect an exit.
-    var isStoppable: Bool { isRunning && owner == .managed && !isStuck }
+    var isStoppable: Bool { observed.startedAt != nil && !isStuck }
 
     /// It runs on files that have been deleted, so its data ends with its process.
     var runsOnDeletedFiles: Bool { observed.runsWithoutFiles && record.hasLog }
@@ -107,7 +113,9 @@ extension MemberView.Health {
     private static let minFailures = 3
 
     fileprivate init(_ member: MemberObservation, _ seen: Observation) {
-        if !member.isRunning {
+        if !member.isRunning, case .unreachable = member.directory {
+            self = .unreachable
+        } else if !member.isRunning {
             self = member.hasLostData ? .dataLost : .down
         } else if member.probe.isServing {
             self = .healthy

@@ -1,0 +1,85 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// A member that is out of reach has not lost its data, and may still be running.
+@Suite struct UnreachableMemberTests {
+    @Test func `a bootstrap waits until every member can be reached`() {
+        let planned = Orders.record(.planned, launched: false)
+        let seen = Orders.cluster(planned, directory: .gone, running: false)
+        let plan = plan(seen.unreachable(1, for: .zero, isTransient: true))
+        #expect(plan.steps.isEmpty && plan.phase == .bootstrapping)
+        #expect(plan.notes.map(\.reason) == [.memberPending])
+    }
+
+    @Test func `an unreachable voter is replaced after replaceAfter, and not before`() {
+        let early = plan(Orders.healthy().unreachable(2, for: .seconds(299)).verified)
+        #expect(early.steps.isEmpty)
+        #expect(early.notes.map(\.message) == ["orders-2: its node is not ready"])
+        let late = plan(Orders.healthy().unreachable(2, for: .seconds(300)).verified)
+        #expect(late.steps.map(\.kind) == ["MarkForRemoval"])
+    }
+
+    @Test func `a removed member leaves without being stopped`() {
+        var seen = Orders.healthy().unreachable(2, for: .seconds(400)).with { record in
+            record.update("orders-2") {
+                $0.departure = Departure(.unhealthy, "", at: Orders.now.wall)
+            }
+        }
+        seen.memberList?.entries.removeLast()
+        #expect(plan(seen).steps == [.trash(member: "orders-2")])
+    }
+
+    @Test func `an unreachable majority is not recovered, however long it lasts`() {
+        var seen = Orders.healthy().unreachable(1, for: .seconds(900)).lost(2)
+        seen.memberList = nil
+        seen.quorumLostSince = .zero
+        #expect(plan(seen).steps.isEmpty)
+    }
+
+    @Test func `no survivor is selected while a member may still be running`() {
+        var seen = Orders.voters(5).ended(0).unreachable(1, for: .seconds(900))
+            .lost(2).lost(3).lost(4).withWALs()
+            .with { $0.recovery = Recovery(why: "a majority is lost", at: Orders.now.wall) }
+        seen.memberList = nil
+        #expect(plan(seen).steps.isEmpty)
+        #expect(plan(seen).waitingFor == "orders-1 to be reachable")
+    }
+
+    @Test func `no learner is added before it can be reached`() {
+        let seen = Orders.joining().unreachable(3, for: .seconds(900)).verified
+        #expect(plan(seen).steps.isEmpty)
+    }
+
+    @Test func `a seed gets a host name of its own`() {
+        let slots = (0..<3).map { ClusterRecord.Slot(member: "orders-\($0)", domain: "d.svc") }
+        let cluster = EtcdCluster(metadata: Metadata(name: "orders"))
+        let record = ClusterRecord(cluster: cluster, uid: "u", token: "t", slots: slots, source: "")
+        let source = Recovery.Source(
+            survivor: "orders-1",
+            lastTerm: 1,
+            lastIndex: 1,
+            undecided: 0,
+            token: "t2"
+        )
+        #expect(record.seed(of: source)?.member.peerURL == "http://orders-3.d.svc:2380")
+    }
+}
+
+extension Observation {
+    fileprivate func unreachable(
+        _ index: Int,
+        for duration: Duration,
+        isTransient: Bool = false
+    ) -> Observation {
+        with(index) { member in
+            member.process = .unreachable
+            member.directory = .unreachable(
+                Absence("its node is not ready", isTransient: isTransient)
+            )
+            member.probe = Probe(.unreachable)
+            member.servingSince = nil
+            member.unservedSince = now.monotonic - duration
+        }
+    }
+}
