@@ -88,6 +88,7 @@ let package = Package(
             name: "EtcdClient",
             dependencies: ["GRPC", "EtcdProto", protobuf, nioCore]
         ),
+        .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
         .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
         .target(
             name: "Backup",
@@ -249,6 +250,13 @@ let package = Package(
                 "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
                 "BackupJobs", "Controller", "Machine", "MemberClient", logging, nioCore, nioPosix,
                 protobuf,
+            ]
+        ),
+        .testTarget(
+            name: "KubernetesTests",
+            dependencies: [
+                "KubernetesAPI", "HTTPClient", "ClusterAPI", "TestKit", logging, nioCore, nioPosix,
+                nioHTTP1,
             ]
         ),
         .testTarget(

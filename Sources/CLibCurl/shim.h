@@ -2,6 +2,7 @@
 #define CLIBCURL_SHIM_H
 
 #include <curl/curl.h>
+#include <string.h>
 
 /* curl's functions with variable arguments, one for each type, since Swift cannot call those. */
 
@@ -38,6 +39,20 @@ static inline CURLcode ccurl_set_sender(
     curl_easy_setopt(handle, CURLOPT_SEEKDATA, context);
     CURLcode code = curl_easy_setopt(handle, CURLOPT_READFUNCTION, sender);
     return code != CURLE_OK ? code : curl_easy_setopt(handle, CURLOPT_SEEKFUNCTION, seeker);
+}
+
+/* curl keeps a copy of the text. */
+static inline CURLcode ccurl_set_blob(CURL *handle, CURLoption option, const char *text) {
+    struct curl_blob blob = {(void *)text, strlen(text), CURL_BLOB_COPY};
+    return curl_easy_setopt(handle, option, &blob);
+}
+
+typedef int (*ccurl_progress)(void *context, curl_off_t, curl_off_t, curl_off_t, curl_off_t);
+
+static inline CURLcode ccurl_set_progress(CURL *handle, ccurl_progress function, void *context) {
+    curl_easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(handle, CURLOPT_XFERINFODATA, context);
+    return curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, function);
 }
 
 static inline long ccurl_status(CURL *handle) {

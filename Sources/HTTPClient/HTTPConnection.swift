@@ -10,15 +10,31 @@ package final class HTTPConnection {
     package struct Configuration: Hashable, Sendable {
         /// A file with the certificates that are trusted; nil: the system's.
         package var trustedCertificates: String?
+        /// Trusted certificates as PEM text. They replace the file and the system's.
+        package var trustedCertificatesPEM: String?
+        package var clientIdentity: ClientIdentity?
+        /// An IP address to connect to. The URL's host is then only verified, not resolved.
+        package var connectTo: String?
         package var connectTimeout = Duration.seconds(10)
         /// How long not a single byte may move before a request is given up.
         package var stallTimeout = Duration.seconds(60)
-        /// The limit for a whole request, in whole seconds; nil: none.
+        /// The limit for a whole request; nil: none.
         package var requestTimeout: Duration?
         /// False: `http_proxy` and related environment variables are ignored.
         package var usesProxy = true
 
         package init() {}
+    }
+
+    /// A client certificate and its private key, as PEM text.
+    package struct ClientIdentity: Hashable, Sendable {
+        let certificate: String
+        let key: String
+
+        package init(certificate: String, key: String) {
+            self.certificate = certificate
+            self.key = key
+        }
     }
 
     /// More than any answer that is wanted whole.
@@ -57,6 +73,17 @@ package final class HTTPConnection {
         }.get()
     }
 
+    /// Sends a request, and aborts it within about a second once `isCanceled` returns true.
+    func send(
+        _ request: HTTPRequest,
+        receive: Receiver?,
+        isCanceled: @escaping () -> Bool
+    ) throws(HTTPError) -> HTTPResponse {
+        let reception = unsafe Reception(handle, receive)
+        reception.isCanceled = isCanceled
+        return try send(request, reception)
+    }
+
     private func send(
         _ request: HTTPRequest,
         _ reception: Reception
@@ -76,9 +103,19 @@ package final class HTTPConnection {
             unsafe headers = curl_slist_append(headers, "\(header.name): \(header.value)")
         }
         unsafe ccurl_set_pointer(handle, CURLOPT_HTTPHEADER, headers)
+        var routes: UnsafeMutablePointer<curl_slist>?
+        defer { unsafe curl_slist_free_all(routes) }
+        if let address = configuration.connectTo {
+            // The empty fields match any host and port, and keep the URL's port.
+            let route = address.contains(":") ? "::[\(address)]:" : "::\(address):"
+            unsafe routes = curl_slist_append(routes, route)
+            unsafe ccurl_set_pointer(handle, CURLOPT_CONNECT_TO, routes)
+        }
         setCommonOptions(request)
+        setTimeouts(request)
+        try setCertificates(request)
         let transmission = Transmission(request.body)
-        if request.method == .put || request.method == .post {
+        if request.method == .put || request.method == .post || request.method == .patch {
             unsafe ccurl_set_sender(
                 handle,
                 give,
@@ -92,6 +129,11 @@ package final class HTTPConnection {
             unsafe ccurl_set_receiver(
                 handle,
                 take,
+                Unmanaged.passUnretained(reception).toOpaque()
+            )
+            unsafe ccurl_set_progress(
+                handle,
+                progress,
                 Unmanaged.passUnretained(reception).toOpaque()
             )
             return withExtendedLifetime((reception, transmission)) {
@@ -114,25 +156,6 @@ package final class HTTPConnection {
         unsafe ccurl_set_text(handle, CURLOPT_USERAGENT, "etcd-operator")
         unsafe ccurl_set_text(handle, CURLOPT_PROTOCOLS_STR, "http,https")
         unsafe ccurl_set_number(handle, CURLOPT_NOSIGNAL, 1)
-        unsafe ccurl_set_number(
-            handle,
-            CURLOPT_CONNECTTIMEOUT,
-            Int(configuration.connectTimeout.components.seconds)
-        )
-        unsafe ccurl_set_number(handle, CURLOPT_LOW_SPEED_LIMIT, 1)
-        unsafe ccurl_set_number(
-            handle,
-            CURLOPT_LOW_SPEED_TIME,
-            Int(configuration.stallTimeout.components.seconds)
-        )
-        if let file = configuration.trustedCertificates {
-            unsafe ccurl_set_text(handle, CURLOPT_CAINFO, file)
-            // Else the system's would do as well.
-            unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
-        }
-        if let timeout = configuration.requestTimeout {
-            unsafe ccurl_set_number(handle, CURLOPT_TIMEOUT, Int(timeout.components.seconds))
-        }
         if !configuration.usesProxy { unsafe ccurl_set_text(handle, CURLOPT_PROXY, "") }
         guard request.followsRedirects else { return }
         unsafe ccurl_set_number(handle, CURLOPT_FOLLOWLOCATION, 1)
@@ -142,12 +165,51 @@ package final class HTTPConnection {
         unsafe ccurl_set_text(handle, CURLOPT_REDIR_PROTOCOLS_STR, allowed)
     }
 
+    private func setTimeouts(_ request: HTTPRequest) {
+        // To curl, zero means no limit.
+        func milliseconds(_ limit: Duration) -> Int { max(1, Int(limit / .milliseconds(1))) }
+        let connect = milliseconds(configuration.connectTimeout)
+        unsafe ccurl_set_number(handle, CURLOPT_CONNECTTIMEOUT_MS, connect)
+        if let timeout = request.timeout ?? configuration.requestTimeout {
+            unsafe ccurl_set_number(handle, CURLOPT_TIMEOUT_MS, milliseconds(timeout))
+        }
+        // Keepalives detect a dead peer during a long, quiet response.
+        unsafe ccurl_set_number(handle, CURLOPT_TCP_KEEPALIVE, 1)
+        unsafe ccurl_set_number(handle, CURLOPT_TCP_KEEPIDLE, 15)
+        unsafe ccurl_set_number(handle, CURLOPT_TCP_KEEPINTVL, 3)
+        guard request.timeout == nil else { return }
+        let stall = Int(configuration.stallTimeout.components.seconds)
+        unsafe ccurl_set_number(handle, CURLOPT_LOW_SPEED_LIMIT, 1)
+        unsafe ccurl_set_number(handle, CURLOPT_LOW_SPEED_TIME, stall)
+    }
+
+    private func setCertificates(_ request: HTTPRequest) throws(HTTPError) {
+        if let file = configuration.trustedCertificates {
+            unsafe ccurl_set_text(handle, CURLOPT_CAINFO, file)
+            // Else the system's would do as well.
+            unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
+        }
+        var codes: [CURLcode] = []
+        if let text = configuration.trustedCertificatesPEM {
+            unsafe ccurl_set_pointer(handle, CURLOPT_CAINFO, nil)
+            unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
+            unsafe codes.append(ccurl_set_blob(handle, CURLOPT_CAINFO_BLOB, text))
+        }
+        if let identity = configuration.clientIdentity {
+            unsafe codes.append(ccurl_set_blob(handle, CURLOPT_SSLCERT_BLOB, identity.certificate))
+            unsafe codes.append(ccurl_set_blob(handle, CURLOPT_SSLKEY_BLOB, identity.key))
+        }
+        if codes.allSatisfy({ $0 == CURLE_OK }) { return }
+        let problem = "libcurl cannot use certificates from memory; install its OpenSSL build"
+        throw HTTPError(kind: .other, description: "\(request.address): \(problem)")
+    }
+
     private func set(_ method: HTTPRequest.Method, bodyCount: Int64) {
         switch method {
         case .get: unsafe ccurl_set_number(handle, CURLOPT_HTTPGET, 1)
         case .head: unsafe ccurl_set_number(handle, CURLOPT_NOBODY, 1)
         case .delete: unsafe ccurl_set_text(handle, CURLOPT_CUSTOMREQUEST, method.rawValue)
-        case .put, .post:
+        case .put, .post, .patch:
             // What curl itself calls an upload would ask the server first, however small it is.
             unsafe ccurl_set_number(handle, CURLOPT_POST, 1)
             unsafe ccurl_set_size(handle, CURLOPT_POSTFIELDSIZE_LARGE, curl_off_t(bodyCount))
@@ -176,6 +238,7 @@ package final class HTTPConnection {
         let kind: HTTPError.Kind =
             switch code {
             case CURLE_WRITE_ERROR: reception.isTooLarge ? .tooLarge : .stopped
+            case CURLE_ABORTED_BY_CALLBACK: unread == nil ? .canceled : .other
             case CURLE_OPERATION_TIMEDOUT: .timeout
             case CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CACERT_BADFILE,
                 CURLE_SSL_ISSUER_ERROR:
@@ -190,6 +253,7 @@ package final class HTTPConnection {
         var text = String(decoding: bytes, as: UTF8.self)
         if text.isEmpty { text = unsafe String(cString: curl_easy_strerror(code)) }
         if reception.isTooLarge { text = "the response body is too large" }
+        if kind == .canceled { text = "canceled" }
         if let unread { text = "cannot read the request body: \(unread)" }
         let what = "\(request.method.rawValue) \(request.address)"
         return HTTPError(kind: kind, description: "\(what): \(text)")
@@ -202,6 +266,7 @@ package final class HTTPConnection {
         private let receive: Receiver?
         private(set) var body: [UInt8] = []
         private(set) var isTooLarge = false
+        var isCanceled: () -> Bool = { false }
 
         init(_ handle: UnsafeMutableRawPointer, _ receive: Receiver?) {
             unsafe self.handle = handle
@@ -261,6 +326,12 @@ package final class HTTPConnection {
         guard let context = unsafe context else { return CURL_SEEKFUNC_FAIL }
         let transmission = unsafe Unmanaged<Transmission>.fromOpaque(context).takeUnretainedValue()
         return transmission.seek(to: Int64(offset)) ? CURL_SEEKFUNC_OK : CURL_SEEKFUNC_FAIL
+    }
+
+    private let progress: ccurl_progress = { context, _, _, _, _ in
+        guard let context = unsafe context else { return 0 }
+        let reception = unsafe Unmanaged<Reception>.fromOpaque(context).takeUnretainedValue()
+        return reception.isCanceled() ? 1 : 0
     }
 
     private let take: ccurl_receiver = { bytes, size, count, context in

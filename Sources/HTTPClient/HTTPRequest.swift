@@ -5,6 +5,7 @@ package struct HTTPRequest: Sendable {
         case head = "HEAD"
         case put = "PUT"
         case post = "POST"
+        case patch = "PATCH"
         case delete = "DELETE"
     }
 
@@ -15,6 +16,8 @@ package struct HTTPRequest: Sendable {
     package var body: HTTPBody
     /// Follows a few redirects. Not for signed requests: a signature is valid for one URL.
     package var followsRedirects = false
+    /// The limit for this request. It replaces the connection's request and stall timeouts.
+    package var timeout: Duration?
 
     /// The URL for people: without what may be a secret in it.
     package var address: String {
@@ -83,6 +86,8 @@ package struct HTTPError: Error, Hashable, Sendable, CustomStringConvertible {
         case untrusted
         /// Whoever received the answer wanted no more of it.
         case stopped
+        /// The caller's task was canceled. The server may still have received the request.
+        case canceled
         case tooLarge
         case other
     }

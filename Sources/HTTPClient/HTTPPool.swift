@@ -1,0 +1,82 @@
+private import Dispatch
+private import Synchronization
+
+/// Sends requests from async code without blocking a cooperative thread.
+///
+/// Each request in progress has its own connection and thread, so a slow request delays no other.
+/// Canceling the calling task aborts the request within about a second.
+package final class HTTPPool: Sendable {
+    /// Takes a piece of a successful response's body; false aborts the request with `.stopped`.
+    package typealias Receiver = @Sendable (_ piece: [UInt8]) -> Bool
+
+    private let configuration: HTTPConnection.Configuration
+    private let maxIdle: Int
+    private let idle = Mutex<[Worker]>([])
+
+    /// Keeps at most `maxIdle` connections open between requests.
+    package init(_ configuration: HTTPConnection.Configuration, maxIdle: Int = 2) {
+        self.configuration = configuration
+        self.maxIdle = maxIdle
+    }
+
+    /// Sends a request. With `receive`, the body is streamed to it on the request's thread.
+    package func send(
+        _ request: HTTPRequest,
+        receive: Receiver? = nil
+    ) async throws(HTTPError) -> HTTPResponse {
+        if Task.isCancelled {
+            let target = "\(request.method.rawValue) \(request.address)"
+            throw HTTPError(kind: .canceled, description: "\(target): canceled")
+        }
+        let worker = idle.withLock { $0.popLast() } ?? Worker(configuration)
+        let outcome: Outcome = await withTaskCancellationHandler {
+            await withCheckedContinuation { (continuation: CheckedContinuation<Outcome, Never>) in
+                worker.queue.async { continuation.resume(returning: worker.send(request, receive)) }
+            }
+        } onCancel: {
+            worker.cancel()
+        }
+        // A failure drops the worker: HTTP/2 would reuse a dead connection after a timeout.
+        let response = try outcome.get()
+        if !worker.isCanceled {
+            idle.withLock { if $0.count < maxIdle { $0.append(worker) } }
+        }
+        return response
+    }
+}
+
+private typealias Outcome = Result<HTTPResponse, HTTPError>
+
+/// Unchecked because `connection` is used only on `queue`.
+private final class Worker: @unchecked Sendable {
+    /// A serial queue gets a thread even when all cores are busy; a concurrent queue does not.
+    let queue = DispatchQueue(label: "http")
+    private let connection: HTTPConnection
+    private let canceled = Mutex(false)
+
+    init(_ configuration: HTTPConnection.Configuration) {
+        connection = HTTPConnection(configuration)
+    }
+
+    var isCanceled: Bool { canceled.withLock { $0 } }
+
+    func cancel() { canceled.withLock { $0 = true } }
+
+    func send(_ request: HTTPRequest, _ receive: HTTPPool.Receiver?) -> Outcome {
+        var request = request
+        // Otherwise curl waits for "100 Continue" before it sends a large body.
+        request.headers.append((name: "Expect", value: ""))
+        var receiver: HTTPConnection.Receiver?
+        if let receive { receiver = { piece, _ in receive(piece) } }
+        do {
+            let response = try connection.send(
+                request,
+                receive: receiver,
+                isCanceled: { self.isCanceled }
+            )
+            return .success(response)
+        } catch {
+            return .failure(error)
+        }
+    }
+}

@@ -1,0 +1,26 @@
+/// A failed request to the API server.
+package struct APIError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The HTTP status, or 0 without a usable response: a write may then have been applied.
+    package let status: Int
+    /// The server's reason, such as `AlreadyExists`; empty if it gave none.
+    package let reason: String
+    /// The server's message, or the cause of the failure.
+    package let message: String
+    /// The failed request, such as `get pods default/orders-0`.
+    package var request = ""
+
+    package init(status: Int, reason: String = "", message: String) {
+        self.status = status
+        self.reason = reason
+        self.message = message
+    }
+
+    package var isNotFound: Bool { status == 404 }
+    /// A stale `resourceVersion`, a failed precondition, or a name that exists already.
+    package var isConflict: Bool { status == 409 }
+
+    package var description: String {
+        let cause = status == 0 ? message : "\(message) (HTTP \(status))"
+        return request.isEmpty ? cause : "cannot \(request): \(cause)"
+    }
+}
