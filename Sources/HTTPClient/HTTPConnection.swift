@@ -115,7 +115,7 @@ package final class HTTPConnection {
         setTimeouts(request)
         try setCertificates(request)
         let transmission = Transmission(request.body)
-        if request.method == .put || request.method == .post || request.method == .patch {
+        if request.hasBody {
             unsafe ccurl_set_sender(
                 handle,
                 give,
@@ -151,7 +151,7 @@ package final class HTTPConnection {
     }
 
     private func setCommonOptions(_ request: HTTPRequest) {
-        set(request.method, bodyCount: request.body.count)
+        setMethod(request)
         unsafe ccurl_set_text(handle, CURLOPT_URL, request.url)
         unsafe ccurl_set_text(handle, CURLOPT_USERAGENT, "etcd-operator")
         unsafe ccurl_set_text(handle, CURLOPT_PROTOCOLS_STR, "http,https")
@@ -204,12 +204,14 @@ package final class HTTPConnection {
         throw HTTPError(kind: .other, description: "\(request.address): \(problem)")
     }
 
-    private func set(_ method: HTTPRequest.Method, bodyCount: Int64) {
+    private func setMethod(_ request: HTTPRequest) {
+        let (method, bodyCount) = (request.method, request.body.count)
         switch method {
         case .get: unsafe ccurl_set_number(handle, CURLOPT_HTTPGET, 1)
         case .head: unsafe ccurl_set_number(handle, CURLOPT_NOBODY, 1)
-        case .delete: unsafe ccurl_set_text(handle, CURLOPT_CUSTOMREQUEST, method.rawValue)
-        case .put, .post, .patch:
+        case .delete where !request.hasBody:
+            unsafe ccurl_set_text(handle, CURLOPT_CUSTOMREQUEST, method.rawValue)
+        case .put, .post, .patch, .delete:
             // What curl itself calls an upload would ask the server first, however small it is.
             unsafe ccurl_set_number(handle, CURLOPT_POST, 1)
             unsafe ccurl_set_size(handle, CURLOPT_POSTFIELDSIZE_LARGE, curl_off_t(bodyCount))

@@ -1,5 +1,5 @@
-private import Dispatch
-private import Synchronization
+import Dispatch
+import Synchronization
 
 /// Sends requests from async code without blocking a cooperative thread.
 ///

@@ -19,6 +19,14 @@ package struct HTTPRequest: Sendable {
     /// The limit for this request. It replaces the connection's request and stall timeouts.
     package var timeout: Duration?
 
+    var hasBody: Bool {
+        switch method {
+        case .get, .head: false
+        case .put, .post, .patch: true
+        case .delete: body.count > 0
+        }
+    }
+
     /// The URL for people: without what may be a secret in it.
     package var address: String {
         let whole = url.prefix { $0 != "?" && $0 != "#" }

@@ -19,6 +19,12 @@ package struct APIError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A stale `resourceVersion`, a failed precondition, or a name that exists already.
     package var isConflict: Bool { status == 409 }
 
+    func naming(_ request: String) -> APIError {
+        var error = self
+        error.request = request
+        return error
+    }
+
     package var description: String {
         let cause = status == 0 ? message : "\(message) (HTTP \(status))"
         return request.isEmpty ? cause : "cannot \(request): \(cause)"

@@ -27,11 +27,14 @@ extension APIServer {
         namespace: String?,
         labelSelector: String? = nil
     ) async throws(APIError) -> [Object] {
-        try await listPages(resource, namespace: namespace, labelSelector: labelSelector).items
+        var request = APIRequest(.list, resource, namespace: namespace)
+        request.query["labelSelector"] = labelSelector
+        return try await listPages(request).items
     }
 
     @discardableResult
-    package func create(_ resource: APIResource, _ object: Object) async throws(APIError) -> Object {
+    package func create(_ resource: APIResource, _ object: Object) async throws(APIError) -> Object
+    {
         try await write(.create, resource, object, status: false)
     }
 
@@ -88,13 +91,9 @@ extension APIServer {
     }
 
     /// Reads all pages of a list, and the version from which to watch it.
-    func listPages(
-        _ resource: APIResource,
-        namespace: String?,
-        labelSelector: String?
-    ) async throws(APIError) -> (items: [Object], version: String) {
-        var request = APIRequest(.list, resource, namespace: namespace)
-        request.query["labelSelector"] = labelSelector
+    func listPages(_ list: APIRequest) async throws(APIError) -> (items: [Object], version: String)
+    {
+        var request = list
         request.query["limit"] = "200"
         var items: [Object] = []
         while true {

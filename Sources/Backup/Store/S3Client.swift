@@ -242,7 +242,7 @@ final class S3Client {
     private func storeError(_ error: HTTPError) -> StoreError {
         switch error.kind {
         case .unreachable, .timeout: return StoreError(.unavailable, error.description)
-        case .stopped, .tooLarge, .other: return StoreError(.other, error.description)
+        case .stopped, .canceled, .tooLarge, .other: return StoreError(.other, error.description)
         case .untrusted:
             var remedy = "set spec.backup.store.s3.caFile to the server's CA certificates"
             if configuration.isVirtualHost, configuration.bucket.contains(".") {
