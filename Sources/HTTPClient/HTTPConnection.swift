@@ -167,7 +167,9 @@ package final class HTTPConnection {
 
     private func setTimeouts(_ request: HTTPRequest) {
         // To curl, zero means no limit.
-        func milliseconds(_ limit: Duration) -> Int { max(1, Int(limit / .milliseconds(1))) }
+        func milliseconds(_ limit: Duration) -> Int {
+            max(1, Int(limit / Duration.milliseconds(1)))
+        }
         let connect = milliseconds(configuration.connectTimeout)
         unsafe ccurl_set_number(handle, CURLOPT_CONNECTTIMEOUT_MS, connect)
         if let timeout = request.timeout ?? configuration.requestTimeout {

@@ -41,7 +41,8 @@ package final class LeaderElection: Sendable {
     package func acquire() async -> Bool {
         while !Task.isCancelled {
             await withTimeout(timing.retryPeriod * 2) { await self.acquireOrRenew() }
-            if isHeld { return true }
+            let wasElected = candidate.withLock { $0.wasElected }
+            if wasElected { return true }
             try? await Task.sleep(for: timing.retryPeriod)
         }
         return false

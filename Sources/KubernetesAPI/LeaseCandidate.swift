@@ -29,6 +29,9 @@ package struct LeaseCandidate: Sendable {
         self.timing = timing
     }
 
+    /// Whether this candidate's only term has begun, and possibly ended.
+    var wasElected: Bool { deadline != nil }
+
     /// How much longer this candidate may act as the leader; zero if it does not lead.
     package func remaining(at now: Duration) -> Duration {
         guard let deadline, now < deadline else { return .zero }
