@@ -51,6 +51,9 @@ let package = Package(
         ),
         .target(name: "YAML", dependencies: ["CLibYAML"]),
         .target(name: "CLinux"),
+        .target(name: "CTLS", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
+        .target(name: "PKI", dependencies: ["CTLS"]),
+        .target(name: "MutualTLS", dependencies: ["CTLS"]),
         .systemLibrary(
             name: "CLibCurl",
             pkgConfig: "libcurl",

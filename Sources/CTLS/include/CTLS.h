@@ -48,7 +48,7 @@ struct ssl_ctx_st *_Nullable ctls_context_create(
 void ctls_context_free(struct ssl_ctx_st *_Nullable context);
 
 /// Wraps an accepted socket; without a context it is plaintext. Only the calling thread may use
-/// the stream, and SIGPIPE stays blocked on that thread.
+/// and free the stream; SIGPIPE is blocked on that thread until then.
 struct ctls_stream *_Nullable ctls_stream_create(int fd, struct ssl_ctx_st *_Nullable context);
 /// Leaves the socket open.
 void ctls_stream_free(struct ctls_stream *_Nonnull stream);

@@ -1,0 +1,122 @@
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#include "internal.h"
+
+enum { clock_skew_seconds = 3600, seconds_per_day = 86400 };
+
+X509 *ctls_parse_certificate(const char *pem) {
+    BIO *text = BIO_new_mem_buf(pem, -1);
+    // The empty passphrase keeps OpenSSL from prompting for one.
+    X509 *certificate = text ? PEM_read_bio_X509(text, NULL, NULL, "") : NULL;
+    BIO_free(text);
+    return certificate;
+}
+
+bool ctls_parse_pair(const char *certificate_pem, const char *key_pem, X509 **certificate,
+                     EVP_PKEY **key) {
+    *certificate = ctls_parse_certificate(certificate_pem);
+    BIO *text = BIO_new_mem_buf(key_pem, -1);
+    *key = text ? PEM_read_bio_PrivateKey(text, NULL, NULL, "") : NULL;
+    BIO_free(text);
+    if (!*certificate) return ctls_fail("the certificate is not valid PEM", NULL);
+    if (!*key) return ctls_fail("the key is not valid unencrypted PEM", NULL);
+    return X509_check_private_key(*certificate, *key) == 1 ||
+           ctls_fail("the key does not belong to the certificate", NULL);
+}
+
+bool ctls_check_authority(const char *certificate_pem, const char *key_pem) {
+    X509 *certificate;
+    EVP_PKEY *key;
+    bool ok = ctls_parse_pair(certificate_pem, key_pem, &certificate, &key) &&
+              (X509_check_ca(certificate) == 1 || ctls_fail("the certificate is not a CA", NULL));
+    X509_free(certificate);
+    EVP_PKEY_free(key);
+    return ok;
+}
+
+static bool set_serial(X509 *certificate) {
+    BIGNUM *serial = BN_new();
+    bool ok = serial && BN_rand(serial, 127, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) &&
+              BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate));
+    BN_free(serial);
+    return ok;
+}
+
+static bool set_validity(X509 *certificate, int64_t seconds) {
+    int64_t days = seconds / seconds_per_day;
+    return days == (int)days &&
+           X509_gmtime_adj(X509_getm_notBefore(certificate), -clock_skew_seconds) &&
+           X509_time_adj_ex(X509_getm_notAfter(certificate), (int)days, seconds % seconds_per_day,
+                            NULL);
+}
+
+static bool add_to_subject(X509 *certificate, const char *field, const char *value) {
+    return X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), field, MBSTRING_UTF8,
+                                      (const unsigned char *)value, -1, -1, 0);
+}
+
+static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *value) {
+    if (!*value) return true;
+    X509V3_CTX context = {0};
+    X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
+    X509_EXTENSION *extension = X509V3_EXT_nconf_nid(NULL, &context, nid, value);
+    bool ok = extension && X509_add_ext(certificate, extension, -1);
+    X509_EXTENSION_free(extension);
+    return ok;
+}
+
+static bool add_constraints(X509 *certificate, X509 *issuer) {
+    bool is_ca = certificate == issuer;
+    return add_extension(certificate, issuer, NID_basic_constraints,
+                         is_ca ? "critical,CA:TRUE,pathlen:0" : "critical,CA:FALSE") &&
+           add_extension(certificate, issuer, NID_key_usage,
+                         is_ca ? "critical,keyCertSign" : "critical,digitalSignature") &&
+           add_extension(certificate, issuer, NID_subject_key_identifier, "hash") &&
+           add_extension(certificate, issuer, NID_authority_key_identifier, is_ca ? "" : "keyid");
+}
+
+/// Moves the text out of a memory BIO into a buffer of CTLS_PEM_SIZE bytes.
+static bool take_text(BIO *text, char *out) {
+    int count = BIO_read(text, out, CTLS_PEM_SIZE - 1);
+    if (count <= 0 || BIO_pending(text) > 0) return false;
+    out[count] = 0;
+    return true;
+}
+
+bool ctls_issue(const char *issuer_pem, const char *issuer_key_pem, const char *name,
+                const char *extended_usage, const char *alternative_names, int64_t seconds,
+                char *certificate_out, char *key_out) {
+    bool is_ca = !*issuer_pem;
+    X509 *parent = NULL;
+    EVP_PKEY *parent_key = NULL;
+    bool ok = is_ca || ctls_parse_pair(issuer_pem, issuer_key_pem, &parent, &parent_key);
+
+    X509 *certificate = X509_new();
+    EVP_PKEY *key = EVP_EC_gen("P-256");
+    BIO *text = BIO_new(BIO_s_mem());
+    X509 *issuer = is_ca ? certificate : parent;
+    if (ok) {
+        ok = certificate && key && text && X509_set_version(certificate, X509_VERSION_3) &&
+             set_serial(certificate) && set_validity(certificate, seconds) &&
+             X509_set_pubkey(certificate, key) &&
+             // A certificate with its issuer's subject would look self-signed.
+             (!is_ca || add_to_subject(certificate, "OU", "certificate authority")) &&
+             add_to_subject(certificate, "CN", name) &&
+             X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
+             add_constraints(certificate, issuer) &&
+             add_extension(certificate, issuer, NID_ext_key_usage, extended_usage) &&
+             add_extension(certificate, issuer, NID_subject_alt_name, alternative_names) &&
+             X509_sign(certificate, is_ca ? key : parent_key, EVP_sha256()) > 0 &&
+             PEM_write_bio_X509(text, certificate) && take_text(text, certificate_out) &&
+             PEM_write_bio_PrivateKey(text, key, NULL, NULL, 0, NULL, NULL) &&
+             take_text(text, key_out);
+        if (!ok) ctls_fail_openssl("OpenSSL rejected its names or validity");
+    }
+    BIO_free(text);
+    EVP_PKEY_free(key);
+    X509_free(certificate);
+    EVP_PKEY_free(parent_key);
+    X509_free(parent);
+    return ok;
+}
