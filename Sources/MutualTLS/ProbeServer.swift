@@ -8,7 +8,7 @@ package final class ProbeServer: Sendable {
     private let listener: Listener
 
     /// `host` is a numeric address; nil listens on every IPv4 and IPv6 address. `checks` is keyed
-    /// by path, such as `/readyz`; a check must not block. `onError` is told of failed accepts.
+    /// by path, such as `/readyz`; a check must not block. `onError` reports failed accepts.
     package init(
         host: String? = nil,
         port: Int,
