@@ -46,6 +46,7 @@ package struct CustomResourceDefinition<Kind: Resource> {
             "scale": .map([
                 "specReplicasPath": ".spec.replicas",
                 "statusReplicasPath": ".status.replicas",
+                "labelSelectorPath": ".status.selector",
             ])
         ])
     }

@@ -42,13 +42,20 @@ extension FieldType {
                 "type": "object", "maxProperties": 64,
                 "additionalProperties": FieldType.text(values),
             ])
+        case .object: .map(["type": "object", "x-kubernetes-preserve-unknown-fields": true])
+        case .objects:
+            .map([
+                "type": "array", "items": FieldType.object.openAPI,
+                "x-kubernetes-list-type": "atomic",
+            ])
         }
     }
 
     /// What the form does not say, for a field at this place.
     func celRules(at place: FieldPath) -> [CELRule] {
         switch self {
-        case .boolean, .integer, .number, .text, .choice, .schedule, .paths: return []
+        case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .object, .objects:
+            return []
         case .quantity(let range):
             // The bounds of a plain number are in the form.
             let bounds =

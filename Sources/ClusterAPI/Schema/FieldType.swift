@@ -14,6 +14,10 @@ package enum FieldType: Hashable, Sendable {
     case paths(atMost: Int)
     /// A map from text to text.
     case texts(keys: TextRule, values: TextRule)
+    /// A Kubernetes object with any contents.
+    case object
+    /// A list of Kubernetes objects with any contents.
+    case objects
 
     /// Ready to follow the word "expected".
     package var expectation: String {
@@ -39,6 +43,8 @@ package enum FieldType: Hashable, Sendable {
         case .schedule: Schedule.expectation
         case .paths(let count): "a list of at most \(count) unique paths"
         case .texts: "a map of strings to strings"
+        case .object: "a map, as in a Kubernetes Pod"
+        case .objects: "a list of maps, as in a Kubernetes Pod"
         }
     }
 
@@ -55,6 +61,8 @@ package enum FieldType: Hashable, Sendable {
         case .schedule: "schedule"
         case .paths: "[]string"
         case .texts: "map[string]string"
+        case .object: "object"
+        case .objects: "[]object"
         }
     }
 }

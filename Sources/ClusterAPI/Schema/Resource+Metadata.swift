@@ -17,32 +17,18 @@ extension Resource {
                 .label(maxLength: 63),
                 "Namespace of the resource. Names must be unique within a namespace."
             ),
-            .texts(
+            .dictionary(
                 "metadata.labels",
                 \.metadata.labels,
-                keys: .qualifiedName,
                 values: .labelValue,
-                "Key-value pairs for organizing and selecting resources.",
-                encode: sorted,
-                decode: unsorted
+                "Key-value pairs for organizing and selecting resources."
             ),
-            .texts(
+            .dictionary(
                 "metadata.annotations",
                 \.metadata.annotations,
-                keys: .qualifiedName,
                 values: .any,
-                "Key-value pairs for arbitrary, non-identifying metadata.",
-                encode: sorted,
-                decode: unsorted
+                "Key-value pairs for arbitrary, non-identifying metadata."
             ),
         ]
     }
-}
-
-private let sorted: @Sendable ([String: String]) -> [(key: String, value: String)] = { entries in
-    entries.sorted { $0.key < $1.key }
-}
-
-private let unsorted: @Sendable ([(key: String, value: String)]) -> [String: String] = { entries in
-    Dictionary(entries.map { ($0.key, $0.value) }) { first, _ in first }
 }

@@ -161,16 +161,21 @@ extension SchemaField {
         return Self(path, type, place, summary: summary) {
             .string($0.description)
         } decode: { value throws(ValueError) in
-            let quantity: Quantity
-            switch value {
-            case .integer(let bytes): quantity = Quantity(bytes: bytes)
-            case .string(let text) where text.contains("_") && value.wholeNumber != nil:
-                quantity = try Quantity(parsing: text.filter { $0 != "_" })
-            case .number(let text), .string(let text): quantity = try Quantity(parsing: text)
-            default: throw ValueError(expected: type.expectation)
-            }
-            guard range.contains(quantity) else { throw ValueError(expected: type.expectation) }
-            return quantity
+            try checkedQuantity(value, in: range)
+        }
+    }
+
+    /// A quantity that may be absent.
+    static func quantity(
+        _ path: String,
+        optional place: any Place<Quantity?>,
+        in range: ClosedRange<Quantity>,
+        _ summary: String
+    ) -> Self {
+        Self(path, .quantity(range), place, summary: summary) {
+            $0.map { .string($0.description) }
+        } decode: { value throws(ValueError) in
+            try checkedQuantity(value, in: range)
         }
     }
 
@@ -296,6 +301,41 @@ extension SchemaField {
         }
     }
 
+    /// A map with keys like those of labels.
+    static func dictionary(
+        _ path: String,
+        _ place: any Place<[String: String]>,
+        values: TextRule,
+        _ summary: String
+    ) -> Self {
+        texts(
+            path,
+            place,
+            keys: .qualifiedName,
+            values: values,
+            summary,
+            encode: sortedEntries,
+            decode: entriesByKey
+        )
+    }
+
+    private static func checkedQuantity(
+        _ value: FieldTree.Value,
+        in range: ClosedRange<Quantity>
+    ) throws(ValueError) -> Quantity {
+        let type = FieldType.quantity(range)
+        let quantity: Quantity
+        switch value {
+        case .integer(let bytes): quantity = Quantity(bytes: bytes)
+        case .string(let text) where text.contains("_") && value.wholeNumber != nil:
+            quantity = try Quantity(parsing: text.filter { $0 != "_" })
+        case .number(let text), .string(let text): quantity = try Quantity(parsing: text)
+        default: throw ValueError(expected: type.expectation)
+        }
+        guard range.contains(quantity) else { throw ValueError(expected: type.expectation) }
+        return quantity
+    }
+
     private static func checkedChoice(
         _ value: FieldTree.Value,
         _ words: [String]
@@ -310,6 +350,14 @@ extension SchemaField {
         default: throw ValueError(expected: expectation)
         }
     }
+}
+
+private let sortedEntries: @Sendable ([String: String]) -> [(key: String, value: String)] = {
+    $0.sorted { $0.key < $1.key }
+}
+
+private let entriesByKey: @Sendable ([(key: String, value: String)]) -> [String: String] = {
+    Dictionary($0.map { ($0.key, $0.value) }) { first, _ in first }
 }
 
 extension TextRule {

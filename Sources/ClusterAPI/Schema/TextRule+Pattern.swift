@@ -12,6 +12,7 @@ extension TextRule {
             let short = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
             return "^(\(short)(\\.\(short))*/)?\(name)$"
         case .labelValue: return "^(\(name))?$"
+        case .className: return "^(\(label)(\\.\(label))*)?$"
         case .address: return NetworkAddress.pattern
         case .endpoint:
             let host = "([A-Za-z0-9._-]{1,253}|\\[[0-9A-Fa-f:]{2,39}\\])"
@@ -38,7 +39,7 @@ extension TextRule {
         case .label(let maxLength): maxLength
         case .qualifiedName: 253 + 1 + 63
         case .labelValue, .flagName: 63
-        case .address: 253
+        case .address, .className: 253
         case .endpoint: 7 + 253 + 1 + 5
         case .webAddress: 8 + 260
         case .url: 2000

@@ -6,6 +6,8 @@ package enum TextRule: Hashable, Sendable {
     /// The `name` or `prefix/name` of a Kubernetes label or annotation.
     case qualifiedName
     case labelValue
+    /// The name of a StorageClass or PriorityClass; empty for none.
+    case className
     /// The name of a command-line flag, without dashes in front.
     case flagName
     /// An IP address or host name that can be connected to.
@@ -40,6 +42,7 @@ package enum TextRule: Hashable, Sendable {
         case .labelValue:
             "at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or "
                 + "digit"
+        case .className: "a class name of lowercase letters, digits, '-' and '.'"
         case .flagName: "a flag name without leading dashes, such as max-txn-ops"
         case .address: NetworkAddress.expectation
         case .endpoint: "a member's client URL such as http://127.0.0.1:2379"
@@ -59,6 +62,7 @@ package enum TextRule: Hashable, Sendable {
         case .label(let maxLength): TextRule.isLabel(text, maxLength: maxLength)
         case .qualifiedName: TextRule.isQualifiedName(text)
         case .labelValue: text.isEmpty || TextRule.isName(text)
+        case .className: text.isEmpty || TextRule.isSubdomain(text)
         case .flagName: TextRule.isLabel(text, maxLength: 63)
         case .address: (try? NetworkAddress(parsing: text)) != nil
         case .endpoint: text.count <= maxLength && TextRule.isEndpoint(normalized(text))
@@ -135,6 +139,11 @@ package enum TextRule: Hashable, Sendable {
         }
         return isLowerAlphanumeric(first) && isLowerAlphanumeric(last)
             && bytes.allSatisfy { isLowerAlphanumeric($0) || $0 == UInt8(ascii: "-") }
+    }
+
+    private static func isSubdomain(_ text: String) -> Bool {
+        let labels = text.split(separator: ".", omittingEmptySubsequences: false)
+        return text.utf8.count <= 253 && labels.allSatisfy { isLabel($0, maxLength: 253) }
     }
 
     private static func isQualifiedName(_ text: String) -> Bool {

@@ -12,6 +12,7 @@ package struct ClusterSpec: Hashable, Sendable {
     package var healing = Healing()
     package var maintenance = Maintenance()
     package var upgrade = Upgrade()
+    package var pod = Pod()
     package var backup = Backup()
     /// What the cluster is to be put back to, once; nil: nothing.
     package var restore: Restore?
@@ -39,6 +40,10 @@ package struct ClusterSpec: Hashable, Sendable {
         package var quota = Quantity(bytes: 8 << 30)
         /// Absolute paths of folders that members are spread over; none: the state directory.
         package var paths: [String] = []
+        /// The size of a new PersistentVolumeClaim; nil: four times the quota, and at least 1Gi.
+        package var size: Quantity?
+        /// The StorageClass of a new PersistentVolumeClaim; nil: the default class.
+        package var storageClassName: String?
 
         package init() {}
     }

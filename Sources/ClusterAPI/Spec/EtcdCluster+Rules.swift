@@ -135,6 +135,12 @@ extension EtcdCluster {
             return "\(quota) exceeds etcd's suggested maximum of 8Gi; starting a member and "
                 + "sending it a snapshot will be slow"
         },
+        .warning("spec.storage.size", and: "spec.storage.quota") { subject in
+            let storage = subject.cluster.spec.storage
+            guard let size = storage.size, size <= storage.quota else { return nil }
+            return "a volume of \(size) fills up before the database reaches its quota of "
+                + "\(storage.quota); raise the size, or lower spec.storage.quota"
+        },
         .warning("spec.settings.maxRequestBytes") { subject in
             let size = subject.cluster.spec.settings.maxRequestBytes
             guard size > Quantity(bytes: 10 << 20) else { return nil }

@@ -6,7 +6,7 @@ extension EtcdCluster {
         fields: metadataFields(
             name: maxNameLength,
             "Name of the cluster, unique within its namespace. Members are named <name>-<number>."
-        ) + specFields + backupFields + continuousFields
+        ) + specFields + podFields + backupFields + continuousFields
             + restoreFields,
         refusals: refusals,
         rules: rules,
@@ -68,14 +68,13 @@ extension EtcdCluster {
             "spec.upgrade",
             "Precautions taken before members are upgraded to another etcd version."
         ),
+        FieldGroup("spec.pod", "Settings of the member Pods. Kubernetes only."),
     ]
 
     private static let refusals =
         FieldRefusal.common
         + FieldRefusal.later(
             "spec.engine.etcd.image",
-            "spec.storage.size",
-            "spec.storage.storageClassName",
             "spec.storage.medium",
             "spec.tls",
             "spec.upgrade.maxUnavailable"
@@ -164,6 +163,20 @@ extension EtcdCluster {
                 + "affects as few members as possible. They must already exist; prefer a "
                 + "subdirectory of a mount point to the mount point itself. Defaults to the state "
                 + "directory. Members that share a disk have no disk redundancy."
+        ),
+        .quantity(
+            "spec.storage.size",
+            optional: \.spec.storage.size,
+            in: Quantity(bytes: 64 << 20)...Quantity(bytes: 64 << 40),
+            "Size of each member's PersistentVolumeClaim. Defaults to four times the quota, and at "
+                + "least 1Gi. Existing volumes are not resized. Kubernetes only."
+        ),
+        .text(
+            "spec.storage.storageClassName",
+            optional: \.spec.storage.storageClassName,
+            .className,
+            "StorageClass of each member's PersistentVolumeClaim. If unset, the default class is "
+                + "used. Existing volumes keep their class. Kubernetes only."
         ),
         .duration(
             "spec.settings.heartbeatInterval",

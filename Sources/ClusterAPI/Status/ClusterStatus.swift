@@ -22,6 +22,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var version: String?
     package var replicas: Int
     package var readyReplicas: Int
+    /// The label selector of the member Pods; nil outside Kubernetes.
+    package var selector: String?
     /// Client URLs, in the order of the members.
     package var endpoints: [String]
     /// In the order of their ordinals.

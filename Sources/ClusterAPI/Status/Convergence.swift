@@ -9,6 +9,8 @@ package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
     case rolling
     /// Members are replaced, one at a time: another joins with it, and then one of the old leaves.
     case surge
+    /// Only volumes that are created afterwards get it.
+    case newVolumes
     /// It counts only for a cluster that is not there yet.
     case creation
     /// All members are stopped, and the cluster goes on from something else.
@@ -27,6 +29,7 @@ package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
                 + "unavailable during each restart"
         case .surge:
             "replaces the members one at a time: a new member joins, then an old one is removed"
+        case .newVolumes: "applies only to the volumes of members that are added afterwards"
         case .creation: "has no effect once the cluster exists"
         case .restore:
             "stops all members and restores the cluster, once per id; the previous data is kept"
@@ -40,7 +43,7 @@ extension Convergence {
     package var isOfLaunch: Bool {
         switch self {
         case .rolling, .surge: true
-        case .live, .scaling, .creation, .restore, .identity: false
+        case .live, .scaling, .newVolumes, .creation, .restore, .identity: false
         }
     }
 }
@@ -68,6 +71,8 @@ extension EtcdCluster {
         "spec.adopt.endpoint": .creation,
         "spec.storage.quota": .rolling,
         "spec.storage.paths": .surge,
+        "spec.storage.size": .newVolumes,
+        "spec.storage.storageClassName": .newVolumes,
         "spec.settings.heartbeatInterval": .rolling,
         "spec.settings.electionTimeout": .rolling,
         "spec.settings.snapshotCount": .rolling,
@@ -126,5 +131,15 @@ extension EtcdCluster {
         "spec.healing.dataLoss.after": .live,
         "spec.restartedAt": .rolling,
         "spec.deletionPolicy": .live,
+        "spec.pod.labels": .rolling,
+        "spec.pod.annotations": .rolling,
+        "spec.pod.resources": .rolling,
+        "spec.pod.nodeSelector": .rolling,
+        "spec.pod.tolerations": .rolling,
+        "spec.pod.affinity": .rolling,
+        "spec.pod.topologySpreadConstraints": .rolling,
+        "spec.pod.priorityClassName": .rolling,
+        "spec.pod.imagePullSecrets": .rolling,
+        "spec.pod.securityContext": .rolling,
     ]
 }

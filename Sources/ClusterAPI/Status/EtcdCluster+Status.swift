@@ -173,6 +173,7 @@ extension EtcdCluster {
         ),
         StatusField("status.replicas", .integer, "Number of members."),
         StatusField("status.readyReplicas", .integer, "Number of healthy voting members."),
+        StatusField("status.selector", .text, "Label selector of the member Pods on Kubernetes."),
         StatusField(
             "status.endpoints",
             .texts,

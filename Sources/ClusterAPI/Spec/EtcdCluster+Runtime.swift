@@ -1,0 +1,85 @@
+/// Where the members of a cluster run.
+package enum RuntimeKind: String, CaseIterable, Hashable, Sendable {
+    case machine
+    case kubernetes
+}
+
+extension EtcdCluster {
+    /// The errors that keep a valid spec from running on this runtime.
+    ///
+    /// Values are compared, not presence, because an API server writes every default.
+    ///
+    /// - Parameter source: The tree that the cluster was decoded from, for line numbers.
+    package func problems(on runtime: RuntimeKind, source: FieldTree? = nil) -> [SpecProblem] {
+        let refusals = runtime == .machine ? machineRefusals : kubernetesRefusals
+        return refusals.map { refusal in
+            var node = source
+            for name in refusal.path.names { node = node?[name] ?? node }
+            return SpecProblem(
+                severity: .error,
+                path: refusal.path.description,
+                message: refusal.message,
+                mark: node?.mark
+            )
+        }
+    }
+
+    private var machineRefusals: [FieldRefusal] {
+        var paths: [String] = []
+        if spec.storage.size != nil { paths.append("spec.storage.size") }
+        if spec.storage.storageClassName != nil { paths.append("spec.storage.storageClassName") }
+        if !spec.pod.isDefault { paths.append("spec.pod") }
+        let message = "applies only on Kubernetes; remove it to run the cluster on this machine"
+        return paths.map { FieldRefusal($0, message) }
+    }
+
+    private var kubernetesRefusals: [FieldRefusal] {
+        var refusals: [FieldRefusal] = []
+        func machineOnly(_ path: String, _ advice: String) {
+            refusals.append(FieldRefusal(path, "does not apply on Kubernetes; \(advice)"))
+        }
+        func notYet(_ path: String, _ feature: String, _ advice: String = "remove this field") {
+            let message = "\(feature) is not supported on Kubernetes yet; \(advice)"
+            refusals.append(FieldRefusal(path, message))
+        }
+        // The schema's limit on the length leaves room for every suffix.
+        if metadata.name.first?.isLetter != true {
+            let message = "must start with a letter, because it names a Service; rename the cluster"
+            refusals.append(FieldRefusal("metadata.name", message))
+        }
+        if case .etcd = spec.engine { notYet("spec.engine.type", "engine etcd", "use embedded") }
+        if spec.adopt != nil { machineOnly("spec.adopt", "remove it") }
+        if !spec.storage.paths.isEmpty {
+            machineOnly("spec.storage.paths", "use spec.storage.storageClassName")
+        }
+        let network = ClusterSpec.Network()
+        if spec.network.address != network.address {
+            machineOnly("spec.network.address", "remove it, and connect to the cluster's Service")
+        }
+        if spec.network.basePort != network.basePort {
+            machineOnly("spec.network.basePort", "remove it, and connect to port 2379")
+        }
+        if spec.auth.credentialsFile != nil {
+            notYet("spec.auth.credentialsFile", "authentication")
+        }
+        if spec.deletionPolicy == .delete { notYet("spec.deletionPolicy", "Delete", "use Retain") }
+        for key in spec.pod.labels.keys.sorted() where Self.isReserved(key) {
+            let message = "the label \(key) is reserved for the operator; remove it"
+            refusals.append(FieldRefusal("spec.pod.labels", message))
+        }
+        for key in spec.pod.annotations.keys.sorted() where key.hasPrefix("\(Self.group)/") {
+            let message = "the annotation \(key) is reserved for the operator; remove it"
+            refusals.append(FieldRefusal("spec.pod.annotations", message))
+        }
+        // Without a store, the other backup fields are already errors or warnings.
+        if spec.backup.store.isThere { notYet("spec.backup", "taking backups") }
+        if spec.restore != nil { notYet("spec.restore", "restoring") }
+        return refusals
+    }
+
+    /// Whether the operator finds or selects Pods by this label.
+    private static func isReserved(_ label: String) -> Bool {
+        let standard = ["app.kubernetes.io/name", "app.kubernetes.io/managed-by"]
+        return label.hasPrefix("\(group)/") || standard.contains(label)
+    }
+}

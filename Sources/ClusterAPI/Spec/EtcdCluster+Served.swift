@@ -1,0 +1,46 @@
+extension EtcdCluster {
+    /// Reads an object as a Kubernetes API server returns it, and checks that it can run there.
+    ///
+    /// The result has no status, generation or UID. The API server has stored the defaults in the
+    /// object, so those of the cluster's record do not apply.
+    package static func decode(served object: FieldTree) -> Decoded<EtcdCluster> {
+        let spec = object["spec"] ?? .map([:])
+        let tree: FieldTree = .map([
+            "apiVersion": .text(apiVersion),
+            "kind": .text(kind),
+            "metadata": declaredMetadata(object["metadata"] ?? .map([:])),
+            "spec": withoutDefaults(spec, at: FieldPath(["spec"])),
+        ])
+        let decoded = decode(tree)
+        guard let refused = decoded.resource?.problems(on: .kubernetes), !refused.isEmpty else {
+            return decoded
+        }
+        return Decoded(resource: nil, problems: refused + decoded.problems)
+    }
+
+    private static func declaredMetadata(_ metadata: FieldTree) -> FieldTree {
+        // Kubernetes allows upper case in the prefix of an annotation, and the schema does not.
+        // kubectl's copy of the object would only double the size of the record.
+        let annotations = (metadata["annotations"]?.fields ?? []).filter { field in
+            TextRule.qualifiedName.accepts(field.key)
+                && field.key != "kubectl.kubernetes.io/last-applied-configuration"
+        }
+        var fields = metadata.fields.filter { ["name", "namespace", "labels"].contains($0.key) }
+        fields.append(FieldTree.Field("annotations", FieldTree(.map(annotations))))
+        return FieldTree(.map(fields))
+    }
+
+    /// Drops the defaults, which would each be warned about as a field set to no effect.
+    private static func withoutDefaults(_ tree: FieldTree, at path: FieldPath) -> FieldTree {
+        guard case .map(let fields) = tree.value, schema.group(path) != nil else { return tree }
+        var kept: [FieldTree.Field] = []
+        for field in fields {
+            let child = path.appending(field.key)
+            if let value = schema.field(child)?.defaultValue, value.value == field.value.value {
+                continue
+            }
+            kept.append(FieldTree.Field(field.key, withoutDefaults(field.value, at: child)))
+        }
+        return FieldTree(.map(kept))
+    }
+}
