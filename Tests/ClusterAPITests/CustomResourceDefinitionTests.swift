@@ -121,6 +121,7 @@ import YAML
             "minimum", "maximum", "pattern", "minLength", "maxLength", "maxProperties", "maxItems",
             "additionalProperties", "anyOf", "x-kubernetes-int-or-string",
             "x-kubernetes-validations", "x-kubernetes-list-type", "x-kubernetes-list-map-keys",
+            "x-kubernetes-preserve-unknown-fields",
         ]
         for field in node.fields { #expect(keywords.contains(field.key), "\(path): \(field.key)") }
         #expect(Set(node.fields.map(\.key)).count == node.fields.count, "\(path)")
@@ -151,7 +152,7 @@ import YAML
             _ = try node(column.path)
         }
         let scale = try #require(version?["subresources"]?["scale"])
-        #expect(scale.fields.count == 2)
+        #expect(scale.fields.count == 3)
         for field in scale.fields {
             guard case .string(let path) = field.value.value else { continue }
             _ = try node(FieldPath(parsing: path))
@@ -186,6 +187,7 @@ import YAML
         (.flagName, ["max-txn-ops", "--x", "x_y", "9"]),
         (.qualifiedName, ["team", "example.com/team", "/a", "a/", "a/b/c", "A.b/c", "a_b.c", "-"]),
         (.labelValue, ["", "a", "A_b-c.9", "-a", "a b"]),
+        (.className, ["", "fast", "ebs.csi-1", "Fast", "a..b", "a.", "-a"]),
         (
             .address,
             [

@@ -132,6 +132,7 @@ import Testing
         status.restore = restore
         status.restores = [restore]
         status.warnings = ["w"]
+        status.selector = "a=b"
         status.members[0].revisionTime = noon
         status.lastDataLoss = DataLossStatus(
             incarnation: 2,

@@ -4,11 +4,11 @@ extension EtcdCluster {
     /// The result has no status, generation or UID. The API server has stored the defaults in the
     /// object, so those of the cluster's record do not apply.
     package static func decode(served object: FieldTree) -> Decoded<EtcdCluster> {
-        let spec = object["spec"] ?? .map([:])
+        let spec = object["spec"] ?? FieldTree.map([:])
         let tree: FieldTree = .map([
             "apiVersion": .text(apiVersion),
             "kind": .text(kind),
-            "metadata": declaredMetadata(object["metadata"] ?? .map([:])),
+            "metadata": declaredMetadata(object["metadata"] ?? FieldTree.map([:])),
             "spec": withoutDefaults(spec, at: FieldPath(["spec"])),
         ])
         let decoded = decode(tree)

@@ -22,7 +22,7 @@ package struct SpecFile: Hashable, Sendable {
     let names: [ClusterName]
 
     /// Reads every document of a file. Relative paths in it start at its folder.
-    package init(path: String, bytes: [UInt8]) {
+    package init(path: String, bytes: [UInt8], runtime: RuntimeKind = .machine) {
         self.path = path
         let folder = absolutePath(path).parent
         var declarations: [Declaration] = []
@@ -52,7 +52,13 @@ package struct SpecFile: Hashable, Sendable {
                     skipped.append("\(path): warning: skipped a kustomization")
                 } else if tree["kind"]?.value == .string(EtcdBackup.kind) {
                     if let backup: EtcdBackup = read(tree) { backups.append(backup) }
+                    if runtime == .kubernetes {
+                        let message = "EtcdBackup is not supported on Kubernetes yet; remove it"
+                        errors.append("\(path): error: \(message)")
+                    }
                 } else if let cluster: EtcdCluster = read(tree) {
+                    let problems = cluster.problems(on: runtime, source: tree)
+                    errors += problems.map { $0.described(in: path) }
                     declarations.append(Declaration(cluster, text: tree, in: folder))
                     names.append(cluster.name)
                 } else if let name = SpecFile.name(in: tree) {

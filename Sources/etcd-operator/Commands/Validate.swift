@@ -16,7 +16,8 @@ struct Validate: AsyncParsableCommand {
 
             Also warns about what would fail on this machine: a missing binary, file or directory, \
             an unknown time zone, an address of another machine, and ports that overlap another \
-            cluster's. These are not errors, because the spec may be meant for another machine.
+            cluster's. These are not errors, because the spec may be meant for another machine. \
+            With --runtime kubernetes, clusters in the state directory are not consulted.
 
             Exits with 0 if all files are valid, 1 if any is invalid, and 3 if a file does not \
             exist.
@@ -38,6 +39,9 @@ struct Validate: AsyncParsableCommand {
 
     @OptionGroup var files: FileOptions
 
+    @Option(help: "Where the clusters will run.")
+    var runtime: RuntimeKind = .machine
+
     mutating func validate() throws {
         paths += files.filename
         if paths.isEmpty { throw ValidationError("expected a file, a directory or -") }
@@ -46,13 +50,14 @@ struct Validate: AsyncParsableCommand {
     @OptionGroup var state: StateOptions
 
     func run() async throws {
-        let preview = openPreview()
+        let preview = runtime == .machine ? openPreview() : nil
         var verdict = Verdict()
         for path in paths {
             // One that is not there does not keep the others from being checked.
             do {
                 for source in try SpecSource.files(at: path) where verdict.isNew(source.path) {
-                    let file = SpecFile(path: source.path, bytes: try source.read())
+                    let bytes = try source.read()
+                    let file = SpecFile(path: source.path, bytes: bytes, runtime: runtime)
                     verdict.add(file, try await refusals(of: file, preview))
                 }
             } catch let failure as CommandFailure {
@@ -106,6 +111,8 @@ struct Validate: AsyncParsableCommand {
         }
     }
 }
+
+extension RuntimeKind: ExpressibleByArgument {}
 
 /// What is known so far about the files of one command. Mistakes are told as they are found.
 private struct Verdict {
