@@ -1,5 +1,6 @@
 import EtcdClient
 import Foundation
+import GRPC
 import NIOCore
 import NIOPosix
 import Synchronization
@@ -33,10 +34,11 @@ final class Knocks: Sendable {
 
     private func knock(_ url: String) async -> Bool {
         guard let endpoint = try? EtcdEndpoint(url) else { return false }
+        let loop = group.next()
         do {
-            let channel = try await ClientBootstrap(group: group)
+            let channel = try await ClientBootstrap(group: loop)
                 .connectTimeout(Knocks.timeout)
-                .connect(host: endpoint.host, port: endpoint.port).get()
+                .connect(resolving: endpoint.host, port: endpoint.port, on: loop).get()
             // It is open whatever becomes of the end.
             try? await channel.close().get()
             return true

@@ -31,7 +31,7 @@ struct ConnectAttempt: Sendable {
                     )
                 }
             }
-            .connect(host: host, port: port)
+            .connect(resolving: host, port: port, on: loop)
             .whenComplete { result in
                 switch result {
                 case .failure(let error):

@@ -1,3 +1,4 @@
+import GRPC
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -72,7 +73,7 @@ final class PeerClient {
                     )
                 }
             }
-            .connect(host: place.host, port: place.port)
+            .connect(resolving: place.host, port: place.port, on: eventLoop)
             .assumeIsolated()
             .whenComplete { result in
                 do {

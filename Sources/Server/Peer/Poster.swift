@@ -1,4 +1,5 @@
 import EtcdProto
+import GRPC
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -88,7 +89,7 @@ final class Poster {
                     try pipeline.addHandler(handler)
                 }
             }
-            .connect(host: place.host, port: place.port)
+            .connect(resolving: place.host, port: place.port, on: context.eventLoop)
             .assumeIsolated()
             .whenComplete { result in
                 self.isConnecting = false

@@ -1,4 +1,5 @@
 import EtcdProto
+import GRPC
 import Keyspace
 import Member
 import NIOCore
@@ -121,7 +122,7 @@ struct SnapshotTransfer: Sendable {
                     try pipeline.addHandler(AnswerWaiter(answer))
                 }
             }
-            .connect(host: place.host, port: place.port)
+            .connect(resolving: place.host, port: place.port, on: eventLoop)
             .get()
     }
 

@@ -1,4 +1,5 @@
 import EtcdProto
+import GRPC
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -56,7 +57,7 @@ final class StreamReader {
                     try pipeline.addHandler(StreamReaderHandler(reader.value, at: place))
                 }
             }
-            .connect(host: place.host, port: place.port)
+            .connect(resolving: place.host, port: place.port, on: context.eventLoop)
             .assumeIsolated()
             .whenComplete { result in
                 self.isDialling = false
