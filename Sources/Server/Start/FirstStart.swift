@@ -1,7 +1,9 @@
 import EtcdProto
+import Logging
 import Member
 import NIOCore
 import NIOHTTP1
+import NIOPosix
 
 /// What a member that has no log yet finds out before it makes one: which cluster it founds or
 /// joins, as whom, and that nobody has been there before it.
@@ -11,6 +13,13 @@ struct FirstStart {
     /// founding is gone on with: such a log is proof that nothing was promised and then lost.
     let unbegun: (member: MemberID, cluster: ClusterID)?
     let eventLoop: any EventLoop
+    let logger: Logger
+
+    /// Longer than the 30 s for which a cluster's DNS usually caches that a name does not exist.
+    private static let nameTimeout = TimeAmount.seconds(40)
+
+    /// A peer's name does not resolve, or not in time.
+    private struct UnresolvedName: Error {}
 
     struct Decision {
         let first: Startup.First
@@ -48,13 +57,25 @@ struct FirstStart {
 
     /// The cluster's own list gives the ids: they depend on when each member was added. A peer that
     /// lags behind does not list this member yet, so others are asked as well.
+    ///
+    /// - Parameter deadline: Until then, it tries again if no peer responds and a name does not
+    ///   resolve. Nil on the first attempt.
     private func join(
         _ cluster: InitialCluster,
-        _ others: [MemberInfo]
+        _ others: [MemberInfo],
+        until deadline: NIODeadline? = nil
     ) async throws(Fatal) -> Decision {
         var mismatch: ClusterConfigurationError?
+        var unresolved: [String] = []
         for url in others.flatMap(\.peerURLs) {
-            guard let running = await ask(url) else { continue }
+            let response: Running?
+            do throws(UnresolvedName) {
+                response = try await ask(url)
+            } catch {
+                unresolved.append(url)
+                continue
+            }
+            guard let running = response else { continue }
             let id: MemberID
             do throws(ClusterConfigurationError) {
                 id = try cluster.idOfMember(named: settings.name, in: running.members)
@@ -77,6 +98,16 @@ struct FirstStart {
                     """
             )
         }
+        let end: NIODeadline = deadline ?? (NIODeadline.now() + Self.nameTimeout)
+        if !unresolved.isEmpty, NIODeadline.now() < end, !Task.isCancelled {
+            if deadline == nil {
+                let urls = unresolved.joined(separator: ",")
+                logger.warning("waiting for peer names to resolve", metadata: ["urls": "\(urls)"])
+            }
+            // Cancellation only shortens the pause; the next attempt is then the last.
+            try? await Task.sleep(for: .milliseconds(250))
+            return try await join(cluster, others, until: end)
+        }
         throw Fatal(
             .bootstrapRefused,
             "cannot fetch cluster info from peer urls: "
@@ -92,7 +123,7 @@ struct FirstStart {
     private func refuseOtherVersions(of peers: [MemberInfo]) async throws(Fatal) {
         let own = settings.announced
         for url in peers.flatMap(\.peerURLs) {
-            guard let answer = await get("/version", from: url), answer.status == .ok else {
+            guard let answer = try? await get("/version", from: url), answer.status == .ok else {
                 continue
             }
             let said = answer.headers.first(name: "X-Server-Version").flatMap { ServerVersion($0) }
@@ -129,7 +160,7 @@ struct FirstStart {
     ) async throws(Fatal) {
         let urls = others.flatMap(\.peerURLs)
         let answers = await withTaskGroup(of: Running?.self) { group in
-            for url in urls { group.addTask { await ask(url) } }
+            for url in urls { group.addTask { try? await ask(url) } }
             return await group.reduce(into: [Running]()) { all, one in
                 if let one { all.append(one) }
             }
@@ -147,8 +178,8 @@ struct FirstStart {
         }
     }
 
-    private func ask(_ url: String) async -> Running? {
-        guard let answer = await get("/members", from: url), answer.status == .ok,
+    private func ask(_ url: String) async throws(UnresolvedName) -> Running? {
+        guard let answer = try await get("/members", from: url), answer.status == .ok,
             let id = answer.headers.first(name: "X-Etcd-Cluster-ID"),
             let clusterID = ClusterID(hex: id),
             let members = try? MemberInfo.list(json: answer.body)
@@ -157,7 +188,7 @@ struct FirstStart {
     }
 
     /// What a peer answers; nil for one that cannot be asked: it has not told anything.
-    private func get(_ path: String, from url: String) async -> HTTPAnswer? {
+    private func get(_ path: String, from url: String) async throws(UnresolvedName) -> HTTPAnswer? {
         guard let place = PeerAddresses(urls: [url]).current else { return nil }
         let promise = eventLoop.makePromise(of: HTTPAnswer.self)
         eventLoop.execute {
@@ -166,7 +197,19 @@ struct FirstStart {
                 at: place
             ) { promise.completeWith($0) }
         }
-        return try? await promise.futureResult.get()
+        do {
+            return try await promise.futureResult.get()
+        } catch {
+            if Self.isUnresolved(place.host, error) { throw UnresolvedName() }
+            return nil
+        }
+    }
+
+    /// A timeout counts too: the lookup may be slow, or have returned an outdated address.
+    private static func isUnresolved(_ host: String, _ error: any Error) -> Bool {
+        if let failure = error as? NIOConnectionError { return failure.dnsAError != nil }
+        guard case ChannelError.connectTimeout = error else { return false }
+        return !IPAddress.isValid(host)
     }
 
     private static func wrong(_ error: ClusterConfigurationError) -> Fatal {

@@ -51,6 +51,8 @@ package enum Launcher {
         // Awaited here, because a line that is not written does not ask for what is in it.
         let first = Signals.next()
         logger.info("received signal; shutting down", metadata: ["signal": "\(first)"])
+        // A member that is joining stops waiting for its peers' names.
+        starting.cancel()
         Task {
             await starting.value.stop()
             exit(ExitCode.stopped.rawValue)

@@ -63,7 +63,7 @@ package final class MemberServer: Sendable {
             } else {
                 directory = try DataDirectory(claiming: path, on: disk)
             }
-            let start = try await firstStart(settings, directory, disk, eventLoop)
+            let start = try await firstStart(settings, directory, disk, eventLoop, logger)
             let plan = Assembly.Plan(
                 settings: settings,
                 directory: directory,
@@ -89,7 +89,8 @@ package final class MemberServer: Sendable {
         _ settings: Settings,
         _ directory: DataDirectory,
         _ disk: any Disk,
-        _ eventLoop: any EventLoop
+        _ eventLoop: any EventLoop,
+        _ logger: Logger
     ) async throws(Fatal) -> FirstStart.Decision? {
         var unbegun: (member: MemberID, cluster: ClusterID)?
         if try directory.hasLog() {
@@ -103,8 +104,13 @@ package final class MemberServer: Sendable {
         } else {
             try directory.refuseLostLog()
         }
-        return try await FirstStart(settings: settings, unbegun: unbegun, eventLoop: eventLoop)
-            .decide()
+        let first = FirstStart(
+            settings: settings,
+            unbegun: unbegun,
+            eventLoop: eventLoop,
+            logger: logger
+        )
+        return try await first.decide()
     }
 
     private static func build(
