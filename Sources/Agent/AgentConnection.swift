@@ -1,0 +1,25 @@
+package import Controller
+package import Planning
+
+/// The operator's connection to the agent in one member's Pod.
+///
+/// No request is retried. An error of the agent keeps its code. The code `.control` means that
+/// there was no usable response, so an order may or may not have been executed.
+package protocol AgentConnection: Sendable {
+    /// Fails after two seconds.
+    ///
+    /// - Parameter cursor: From the last report of this member's agent, even of an earlier Pod.
+    func observe(
+        _ record: ClusterRecord,
+        exitsAfter cursor: AgentReport.Cursor?
+    ) async throws(OperatorError) -> AgentReport
+
+    /// - Parameters:
+    ///   - uid: The record's.
+    ///   - serial: Greater than that of every order that was sent to this agent before.
+    func send(
+        _ order: Order,
+        uid: String,
+        serial: Order.Serial
+    ) async throws(OperatorError) -> OrderResult
+}
