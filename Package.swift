@@ -144,6 +144,13 @@ let package = Package(
                 logging,
             ]
         ),
+        .target(
+            name: "Agent",
+            dependencies: [
+                "Operator", "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI",
+                "Storage", "HTTPClient", "MutualTLS", "Hex", nioPosix, logging, crypto,
+            ]
+        ),
 
         // Test doubles and simulators, which `etcd-member` and `etcd-operator` do not link.
         .target(name: "StorageDoubles", dependencies: ["Storage"]),

@@ -43,6 +43,11 @@ package enum ListenAddress {
         throw failure("\(host) resolves to \(found), not to a usable address of this machine")
     }
 
+    /// Whether a lookup of the name succeeds and returns this IP address.
+    package static func resolves(_ host: String, to address: String) -> Bool {
+        (try? addresses(of: host))?.contains(address) == true
+    }
+
     private static func addresses(of host: String) throws(OperatorError) -> [String] {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)

@@ -58,6 +58,18 @@ package struct StateDirectory: Sendable {
         self.disk = disk
     }
 
+    /// The root of a mounted volume. It may belong to another user, hold `lost+found` or be full,
+    /// so nothing is written to it or expected in it.
+    package init(volume path: String, on disk: any Disk = FileDisk()) throws(OperatorError) {
+        let absolute = absolutePath(path)
+        let status = try onDisk { () throws(DiskError) in try disk.status(absolute) }
+        guard status?.isDirectory == true else {
+            throw OperatorError(.notFound, "no such directory", at: absolute, remedy: "mount it")
+        }
+        root = disk is FileDisk ? realPath(absolute) ?? absolute : absolute
+        self.disk = disk
+    }
+
     /// A directory that is made when it is absent, and proven to be writable.
     ///
     /// One that is lost looks like one that never was, and a new, empty cluster would come up in

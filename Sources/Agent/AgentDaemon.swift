@@ -1,0 +1,167 @@
+import Controller
+package import Logging
+import Machine
+import MemberClient
+import MutualTLS
+import NIOPosix
+import Planning
+import Storage
+import Synchronization
+
+/// The first process of a member's container: a `MemberAgent` with its servers and periodic work.
+package final class AgentDaemon: Sendable {
+    private static let interval = Duration.milliseconds(250)
+
+    private let agent: MemberAgent
+    private let members: EtcdMembers
+    private let output: @Sendable ([UInt8]) -> Void
+    private let isReady = Mutex(false)
+
+    /// - Parameter output: Receives the member's log.
+    package init(
+        _ identity: AgentIdentity,
+        volume: String,
+        logger: Logger,
+        output: @escaping @Sendable ([UInt8]) -> Void
+    ) throws {
+        let root = try StateDirectory(volume: volume)
+        let events = try FileEvents()
+        // Nothing is pinned there: the image fixes the binary.
+        let folder = root.root + "/bin"
+        let programs = MemberProgram(folder: folder, embedded: nil, on: root.disk, events: events)
+        let members = EtcdMembers(group: MultiThreadedEventLoopGroup(numberOfThreads: 1))
+        self.members = members
+        self.output = output
+        agent = MemberAgent(
+            identity,
+            volume: root,
+            processes: LocalRuntime(root: root.root, events: events),
+            tools: MemberTools(
+                events: events,
+                programs: programs,
+                members: members,
+                disk: root.disk
+            ),
+            programs: programs,
+            clocks: .machine,
+            logger: logger
+        )
+    }
+
+    /// Serves until `termination` returns, and then until the member has exited.
+    ///
+    /// - Parameter certificates: A directory with ca.crt, tls.crt and tls.key.
+    package func run(certificates: String, until termination: () async -> Void) async throws {
+        let agent = self.agent
+        let report: @Sendable (String) -> Void = { agent.logger.warning("\($0)") }
+        let server = try MutualTLSServer(
+            port: AgentClient.port,
+            authority: Self.text(of: certificates + "/ca.crt"),
+            certificate: Self.text(of: certificates + "/tls.crt"),
+            key: Self.text(of: certificates + "/tls.key"),
+            onError: report
+        ) { path, body in
+            await agent.respond(to: path, body: body)
+        }
+        defer { server.stop() }
+        let isLive: @Sendable () -> Bool = { true }
+        let isServing: @Sendable () -> Bool = { self.isReady.withLock { $0 } }
+        let probes = try ProbeServer(
+            port: AgentClient.probePort,
+            onError: report,
+            checks: ["/livez": isLive, "/readyz": isServing]
+        )
+        defer { probes.stop() }
+        // Not child tasks: a DNS lookup cannot be canceled, and must not delay the exit.
+        let log = Task { await OwnThread.run { await self.copyLog() } }
+        let others = [
+            Task { await OwnThread.run { await self.supervise() } },
+            Task { await OwnThread.run { await self.checkReadiness() } },
+            Task { await OwnThread.run { await self.resolveName() } },
+        ]
+        defer { for task in others { task.cancel() } }
+        agent.logger.info("the agent of \(agent.identity.member) is waiting for orders")
+        await termination()
+        try agent.shutDown()
+        while agent.isRunning { try await Task.sleep(for: .milliseconds(20)) }
+        log.cancel()
+        await log.value
+    }
+
+    private static func text(of path: String) throws(OperatorError) -> String {
+        let bytes = try onDisk { () throws(DiskError) in
+            try FileDisk().read(path, maxSize: 1 << 20)
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// Returns false if the task was canceled.
+    private func pause(for duration: Duration) async -> Bool {
+        try? await Task.sleep(for: duration)
+        return !Task.isCancelled
+    }
+
+    private func supervise() async {
+        while await pause(for: .seconds(1)) {
+            reapOrphans()
+            do throws(OperatorError) {
+                try await agent.restartIfUnattended()
+            } catch {
+                agent.logger.error("cannot restart the member", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
+    private func checkReadiness() async {
+        let url = "http://" + hostPort(agent.identity.podIP, agent.identity.slot.clientPort)
+        while await pause(for: Self.interval) {
+            let mayServe = agent.isRunning && !agent.processes.isStopping(agent.volume.files.data)
+            // Without a URL the connection is closed, so the next process gets a new one.
+            let probes = await members.greet(mayServe ? [url] : [])
+            let isServing = probes.contains { $0.isServing && !$0.isLearner }
+            isReady.withLock { $0 = isServing }
+        }
+    }
+
+    private func resolveName() async {
+        let identity = agent.identity
+        // The first lookup waits too: it would come too early, and DNS servers cache failures.
+        while await pause(for: .seconds(1)) {
+            guard ListenAddress.resolves(identity.slot.address, to: identity.podIP) else {
+                continue
+            }
+            agent.state.withLock { $0.isNameResolved = true }
+            return
+        }
+    }
+
+    /// Copies the member's log to `output`, and limits its size.
+    private func copyLog() async {
+        let files = agent.volume.files
+        var file = files.followLog()
+        // An earlier container has printed what is there already.
+        var isSkipping = true
+        var lastFailure: OperatorError?
+        var isLast = false
+        while true {
+            do throws(OperatorError) {
+                while true {
+                    let lines = try file.next()
+                    if lines.isEmpty { break }
+                    if isSkipping { continue }
+                    for line in lines { output(line + [UInt8(ascii: "\n")]) }
+                }
+                // The log of an exited member does not grow, and its last lines explain the exit.
+                if agent.isRunning { try MemberLog(path: files.log, disk: FileDisk()).trim() }
+            } catch {
+                if error != lastFailure {
+                    agent.logger.warning("cannot copy the member's log: \(error)")
+                }
+                lastFailure = error
+            }
+            if isLast { return }
+            isSkipping = false
+            isLast = !(await pause(for: Self.interval))
+        }
+    }
+}

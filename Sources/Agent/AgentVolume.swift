@@ -1,0 +1,131 @@
+import Controller
+import Crypto
+import Hex
+import Machine
+import Planning
+import Storage
+
+/// A member's volume, laid out as a state directory with one cluster and one member.
+struct AgentVolume: Sendable {
+    /// Where `writeSnapshot` writes, relative to the cluster's directory.
+    static let receivedSnapshot = "recovery/received.db"
+
+    let directory: ClusterDirectory
+    let member: String
+
+    var files: MemberDirectory { directory.member(member) }
+    private var disk: any Disk { directory.disk }
+
+    // MARK: - Sentinel
+
+    /// The uid in the sentinel; nil if the volume has none.
+    func owner() throws(OperatorError) -> String? {
+        do throws(DiskError) {
+            let bytes = try disk.read(directory.path + "/members/.sentinel", maxSize: 256)
+            return String(String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline })
+        } catch {
+            if error.kind == .notFound { return nil }
+            throw OperatorError(state: error)
+        }
+    }
+
+    /// The state of a volume without a sentinel; nil if it has one.
+    ///
+    /// Such a volume may only have failed to mount, so it never proves a loss (safety rule 5).
+    func blankState(in record: ClusterRecord) -> DirectoryState? {
+        let hasData: Bool
+        do throws(OperatorError) {
+            guard try owner() == nil else { return nil }
+            hasData = try files.hasData()
+        } catch {
+            return .unknown(error.description)
+        }
+        let hasRun = record.member(member).map { $0.launched || $0.hasLog } ?? false
+        guard hasRun || hasData else { return .gone }
+        let message =
+            hasData
+            ? "its volume has data but lacks \(directory.path)/members/.sentinel"
+            : "its volume is blank: it was wiped, or is not mounted"
+        return .unreachable(Absence(message, isTransient: false))
+    }
+
+    func state(in record: ClusterRecord) -> DirectoryState {
+        blankState(in: record) ?? files.state(in: record)
+    }
+
+    /// Writes the sentinel, unless the volume has one. Throws if the member's data should be here.
+    func initialize(for record: ClusterRecord) throws(OperatorError) {
+        guard try owner() == nil else { return }
+        guard blankState(in: record) == .gone else {
+            throw OperatorError(
+                .refused,
+                "cannot initialize the volume of \(member), which has run before",
+                remedy: "check that the right volume is mounted"
+            )
+        }
+        try directory.writeSentinel(record.uid)
+    }
+
+    // MARK: - Snapshots
+
+    func readSnapshot(_ name: String, at offset: Int64) throws(OperatorError) -> OrderResult {
+        let parts = name.split(separator: "/")
+        guard parts.count == 3, parts[0] == "recovery", parts[1] != "..",
+            parts[2] == "salvaged.db", offset >= 0
+        else {
+            let what = "cannot read \(name) at offset \(offset): not in a recovery's snapshot"
+            throw OperatorError(.refused, what)
+        }
+        let bytes: [UInt8]
+        do throws(DiskError) {
+            let file = try disk.open("\(directory.path)/\(name)", .read)
+            defer { file.close() }
+            bytes = try file.read(at: offset, count: SnapshotChunk.maxSize)
+        } catch {
+            throw OperatorError(state: error)
+        }
+        var result = OrderResult()
+        result.chunk = SnapshotChunk(bytes)
+        if bytes.count < SnapshotChunk.maxSize { result.sha256 = try sha256(of: name) }
+        return result
+    }
+
+    /// Nothing is synced: `seed` checks the hash.
+    func writeSnapshot(_ chunk: SnapshotChunk, at offset: Int64) throws(OperatorError) {
+        let path = "\(directory.path)/\(Self.receivedSnapshot)"
+        do throws(DiskError) {
+            if offset == 0 {
+                try disk.createDirectory(path.parent)
+                try disk.removeAll(path)
+            }
+            let file = try disk.open(path, offset == 0 ? .create : .write)
+            defer { file.close() }
+            let size = try file.size()
+            guard size == offset else {
+                let reason = "the chunk is for offset \(offset), but the file has \(size) bytes"
+                throw DiskError(.other, "append to", path, reason: reason)
+            }
+            try file.write(chunk.bytes, at: offset)
+        } catch {
+            throw OperatorError(state: error)
+        }
+    }
+
+    /// - Parameter name: Relative to the cluster's directory.
+    func sha256(of name: String) throws(OperatorError) -> String {
+        do throws(DiskError) {
+            let file = try disk.open("\(directory.path)/\(name)", .read)
+            defer { file.close() }
+            var hasher = SHA256()
+            var offset: Int64 = 0
+            while true {
+                let piece = try file.read(at: offset, count: 1 << 20)
+                if piece.isEmpty { return hexadecimal(hasher.finalize()) }
+                hasher.update(data: piece)
+                offset += Int64(piece.count)
+            }
+        } catch {
+            throw OperatorError(state: error)
+        }
+    }
+}

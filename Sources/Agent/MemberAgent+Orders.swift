@@ -1,0 +1,205 @@
+package import Controller
+import Logging
+import Machine
+import Operator
+import Planning
+import Synchronization
+
+extension MemberAgent {
+    package func execute(
+        _ request: AgentRequest.Execute
+    ) async throws(OperatorError) -> OrderResult {
+        try accept(request.recipient)
+        // A stop must work even if the sentinel cannot be read.
+        if let owner = try? volume.owner(), owner != request.uid {
+            throw OperatorError(
+                .foreign,
+                "the volume of \(identity.member) belongs to the cluster with uid \(owner), "
+                    + "not \(request.uid)"
+            )
+        }
+        await collectExits()
+        let finished: OrderResult? = try ledger.withLock { ledger throws(OperatorError) in
+            try begin(request, &ledger)
+        }
+        if let finished { return finished }
+        defer {
+            if request.order.isExclusive { state.withLock { $0.isBusy = false } }
+        }
+        return try await perform(request.order)
+    }
+
+    /// Admits an order, and executes a start or stop. Returns nil if `perform` must follow.
+    private func begin(
+        _ request: AgentRequest.Execute,
+        _ ledger: inout OrderLedger
+    ) throws(OperatorError) -> OrderResult? {
+        let order = request.order
+        try ledger.admit(request.serial)
+        state.withLock { $0.epoch = request.serial.epoch }
+        var result = OrderResult()
+        if case .stop(let gracePeriod) = order {
+            result.process = try stop(gracePeriod: gracePeriod, &ledger)
+            return result
+        }
+        do throws(OperatorError) {
+            try ledger.saveEpoch()
+        } catch {
+            guard order.worksOnFullVolume else { throw error }
+            logger.warning("cannot save the epoch", metadata: ["error": "\(error)"])
+        }
+        guard order.isExclusive else { return nil }
+        if state.withLock({ $0.isBusy }) {
+            switch order {
+            case .clearSeed, .clearRecoveryWork:
+                result.flag = false
+                return result
+            default:
+                let what = "the agent of \(identity.member) is still executing an earlier order"
+                throw OperatorError(.locked, what)
+            }
+        }
+        if case .start(let arguments, let initial) = order {
+            result.process = try start(arguments, as: initial, &ledger)
+            return result
+        }
+        state.withLock { $0.isBusy = true }
+        return nil
+    }
+
+    private func start(
+        _ arguments: [String],
+        as initial: InitialState,
+        _ ledger: inout OrderLedger
+    ) throws(OperatorError) -> String {
+        if state.withLock({ $0.isShuttingDown }) {
+            throw OperatorError(.refused, "cannot start \(identity.member): its Pod is terminating")
+        }
+        guard try volume.owner() != nil else {
+            throw OperatorError(.refused, "cannot start \(identity.member): its volume is blank")
+        }
+        try ledger.save(OrderLedger.Start(podUID: identity.podUID, arguments: arguments))
+        return try launch(arguments, as: initial)
+    }
+
+    private func stop(
+        gracePeriod: Duration,
+        _ ledger: inout OrderLedger
+    ) throws(OperatorError) -> String? {
+        var failure: OperatorError?
+        do throws(OperatorError) {
+            try ledger.forgetStart()
+        } catch {
+            failure = error
+        }
+        do throws(OperatorError) {
+            try ledger.saveSerial()
+        } catch {
+            logger.warning("cannot save the stop order", metadata: ["error": "\(error)"])
+        }
+        let data = volume.files.data
+        let process = processes.process(using: data)
+        let isSignaled = try processes.stop(data, patience: gracePeriod)
+        // While the start order is on the volume, the operator must not count on this stop.
+        if let failure { throw failure }
+        guard isSignaled, case .running(let id, _) = process else { return nil }
+        logger.info("signaled the member to stop")
+        return "process \(id)"
+    }
+
+    private func perform(_ order: Order) async throws(OperatorError) -> OrderResult {
+        let member = identity.member
+        var result = OrderResult()
+        switch order {
+        case .start, .stop:
+            break
+        case .stamp(let record):
+            try volume.initialize(for: record)
+            try await volumes.stamp(member, in: record)
+        case .updateCopy(let record):
+            guard try volume.owner() != nil else { break }
+            if let failure = await volumes.updateCopies(of: record).first { throw failure }
+        case .markDamaged(let reason):
+            try await volumes.markDamaged(member, because: reason)
+        case .checkUnused:
+            try await checkUnused()
+        case .state(let record):
+            result.state = volume.state(in: record)
+        case .walEnd:
+            result.walEnd = try await volumes.walEnd(of: member)
+        case .isAuthenticationEnabled:
+            result.flag = try await volumes.isAuthenticationEnabled(in: member)
+        case .checkSpaceToSalvage:
+            try await volumes.checkSpaceToSalvage(member)
+        case .salvage:
+            try await checkUnused()
+            result.salvaged = try await volumes.salvage(member, etcd: nil)
+        case .readSnapshot(let path, let offset):
+            result = try volume.readSnapshot(path, at: offset)
+        case .writeSnapshot(let chunk, let offset):
+            try volume.writeSnapshot(chunk, at: offset)
+        case .seed(let seed, var snapshot, let sha256, let token, let record):
+            try checkIsSeed(seed.name, in: record)
+            guard try volume.sha256(of: AgentVolume.receivedSnapshot) == sha256 else {
+                // Not `.damaged`, which would blame the survivor's data.
+                throw OperatorError(.state, "the snapshot changed on its way to \(member)")
+            }
+            try volume.initialize(for: record)
+            snapshot.snapshot = AgentVolume.receivedSnapshot
+            try await volumes.seed(seed, from: snapshot, token: token, in: record)
+            _ = try await clearRecoveryWork()
+        case .clearSeed(let record):
+            try checkIsSeed(member, in: record)
+            try processes.adopt(ifOlderThan: .zero)
+            result.flag = try await volumes.clearSeed(member)
+        case .clearRecoveryWork:
+            result.flag = try await clearRecoveryWork()
+        case .retire(var record):
+            guard record.recovery?.retiring.contains(member) == true else {
+                throw OperatorError(.refused, "cannot retire \(member): no recovery replaced it")
+            }
+            try await checkUnused()
+            guard try volume.owner() != nil else { break }
+            record.recovery?.retiring = [member]
+            try await volumes.retireOldMembers(of: record)
+        }
+        return result
+    }
+
+    private func checkUnused() async throws(OperatorError) {
+        // The lock alone proves nothing if the volume was wiped under the member.
+        if isRunning { throw OperatorError(.foreign, "\(identity.member) is still running") }
+        try await volumes.checkUnused(identity.member)
+    }
+
+    /// Protects the data of the cluster's members from the orders that build a seed.
+    private func checkIsSeed(_ name: String, in record: ClusterRecord) throws(OperatorError) {
+        guard name == identity.member, record.member(name) == nil else {
+            throw OperatorError(.refused, "\(identity.member) is not the seed of a recovery")
+        }
+    }
+
+    private func clearRecoveryWork() async throws(OperatorError) -> Bool {
+        // The last scan may have found a tool that has exited since.
+        try processes.adopt(ifOlderThan: .zero)
+        return try await volumes.clearRecoveryWork()
+    }
+}
+
+extension Order {
+    /// Only one such order runs at a time, even if the operator has stopped waiting for it.
+    fileprivate var isExclusive: Bool {
+        switch self {
+        case .stop, .state, .isAuthenticationEnabled, .checkSpaceToSalvage, .readSnapshot: false
+        default: true
+        }
+    }
+
+    /// It only reads, or frees space, and so goes ahead if its epoch cannot be saved.
+    fileprivate var worksOnFullVolume: Bool {
+        switch self {
+        case .checkUnused, .walEnd, .clearSeed, .clearRecoveryWork: true
+        default: !isExclusive
+        }
+    }
+}

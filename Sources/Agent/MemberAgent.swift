@@ -1,0 +1,223 @@
+import ClusterAPI
+package import Controller
+package import Logging
+package import Machine
+import Operator
+import Planning
+import Storage
+import Synchronization
+
+/// Runs one member on one volume, as the operator orders. Its methods may block on the volume.
+package final class MemberAgent: Sendable {
+    struct State: Sendable {
+        /// When an operator last called, or else when the agent started.
+        var lastContact: Duration
+        var lastUnaskedStart: Duration?
+        /// The last exits that no operator has acknowledged.
+        var exits: [MemberExit] = []
+        var exitCount = 0
+        /// How the latest process exited; nil while it runs.
+        var lastCause: ExitCause?
+        var slowSyncs = 0
+        var epoch: UInt64
+        /// An order is using the volume.
+        var isBusy = false
+        var isShuttingDown = false
+        var isNameResolved = false
+    }
+
+    /// How long operators must be silent before the agent restarts its member unasked.
+    private static let silence = Duration.seconds(30)
+    private static let restartInterval = Duration.seconds(10)
+    private static let keptExits = 16
+
+    let identity: AgentIdentity
+    let volume: AgentVolume
+    let volumes: DirectoryVolumes
+    let processes: any ProcessHost
+    let logger: Logger
+    /// Held from the admission of a start or stop until it has taken effect, so that a stop cannot
+    /// overtake a start. `observe` never takes it.
+    let ledger: Mutex<OrderLedger>
+    /// Never held during I/O.
+    let state: Mutex<State>
+    private let runtime: ProcessRuntime
+    private let root: String
+    private let binary: String
+    private let clocks: Clocks
+    private let instance = randomUID()
+
+    package init(
+        _ identity: AgentIdentity,
+        volume root: StateDirectory,
+        processes: any ProcessHost,
+        tools: any RecoveryTools,
+        programs: any ProgramStore,
+        clocks: Clocks,
+        logger: Logger
+    ) {
+        let directory = root.cluster(identity.cluster)
+        let saved = OrderLedger(volume: root.root, disk: root.disk, logger: logger)
+        self.identity = identity
+        self.processes = processes
+        self.clocks = clocks
+        self.logger = logger
+        self.root = root.root
+        binary = programs.embeddedPath
+        volume = AgentVolume(directory: directory, member: identity.member)
+        runtime = ProcessRuntime(directory, processes: processes, ports: Ports(records: []))
+        volumes = DirectoryVolumes(
+            directory,
+            trash: root.root + "/trash",
+            processes: processes,
+            tools: tools,
+            programs: programs,
+            clocks: clocks,
+            logger: logger
+        )
+        state = Mutex(State(lastContact: clocks.monotonicNow(), epoch: saved.newest?.epoch ?? 0))
+        ledger = Mutex(saved)
+    }
+
+    var isRunning: Bool {
+        if case .running = processes.process(using: volume.files.data) { true } else { false }
+    }
+
+    /// Throws if a request is for another agent.
+    func accept(_ recipient: AgentRequest.Recipient) throws(OperatorError) {
+        guard recipient.member == identity.member, recipient.podUID == identity.podUID else {
+            throw OperatorError(
+                .refused,
+                "a request for \(recipient.member) in Pod \(recipient.podUID) reached "
+                    + "\(identity.member) in Pod \(identity.podUID)"
+            )
+        }
+        let now = clocks.monotonicNow()
+        state.withLock { $0.lastContact = now }
+    }
+
+    // MARK: - Observing
+
+    package func observe(
+        _ request: AgentRequest.Observe
+    ) async throws(OperatorError) -> AgentReport {
+        try accept(request.recipient)
+        try await runtime.refresh()
+        // Exits are read afterwards, so that a report without a process has its exit.
+        let process = await runtime.observe(identity.member)
+        await collectExits()
+        let observed = await observeVolume(in: request.record, process: process.state)
+        let slowSyncs = await runtime.takeSlowSyncs(of: identity.member)
+        let known = state.withLock { state -> State in
+            state.slowSyncs += slowSyncs
+            if let cursor = request.cursor, cursor.agent == instance {
+                let unseen = state.exitCount - min(max(cursor.exits, 0), state.exitCount)
+                state.exits = Array(state.exits.suffix(unseen))
+            }
+            return state
+        }
+        let cursor = AgentReport.Cursor(agent: instance, exits: known.exitCount)
+        var report = AgentReport(cursor: cursor, volume: observed)
+        let now = clocks.monotonicNow()
+        if case .running(let id, let since) = process.state {
+            report.processID = id
+            report.runningFor = now - since
+        }
+        if case .foreign(let why) = process.state { report.foreignProcess = why }
+        report.isStopping = process.isStopping
+        if let killedAt = process.killedAt { report.killedAge = now - killedAt }
+        // A volume that cannot be read shows in its state.
+        report.freeBytes = try? volume.directory.disk.freeSpace(root)
+        report.exits = known.exits.map {
+            AgentReport.Exit(
+                cause: $0.cause,
+                age: now - $0.at,
+                ranFor: $0.ranFor,
+                witnessed: $0.witnessed
+            )
+        }
+        report.slowSyncs = known.slowSyncs
+        report.isNameResolved = known.isNameResolved
+        report.epoch = known.epoch
+        return report
+    }
+
+    private func observeVolume(
+        in record: ClusterRecord,
+        process: ProcessState
+    ) async -> VolumeObservation {
+        if let blank = volume.blankState(in: record) { return VolumeObservation(state: blank) }
+        let hasProcess = process != ProcessState.none
+        // Testing the data's lock could make the order fail.
+        let isInUse = !hasProcess && state.withLock { $0.isBusy }
+        if let member = record.member(identity.member), !isInUse {
+            return await volumes.observe(member, in: record, isRunning: hasProcess)
+        }
+        var observed = VolumeObservation(state: volume.files.state(in: record))
+        if isInUse { observed.lockedBy = "its agent is still executing an order" }
+        return observed
+    }
+
+    /// Must precede a start, which rotates the log that explains an exit.
+    func collectExits() async {
+        for exit in await runtime.takeExits(of: identity.member) {
+            logger.info("the member \(exit.cause)")
+            state.withLock { state in
+                state.exits = Array(state.exits.suffix(Self.keptExits - 1))
+                state.exits.append(exit)
+                state.exitCount += 1
+                state.lastCause = exit.cause
+            }
+        }
+    }
+
+    // MARK: - Starting and stopping
+
+    /// The caller holds `ledger`.
+    func launch(_ arguments: [String], as initial: InitialState) throws(OperatorError) -> String {
+        let files = volume.files
+        var command = identity.listeningOnWildcard(arguments)
+        command += ["--data-dir=\(files.data)", "--initial-cluster-state=\(initial.rawValue)"]
+        let id = try processes.start(binary, command, data: files.data, log: files.log)
+        state.withLock { $0.lastCause = nil }
+        logger.info("started the member as process \(id)")
+        return "process \(id)"
+    }
+
+    /// Restarts the member while no operator is there to do so, but only if its last order was a
+    /// start in this Pod and its data is intact. It never founds a cluster.
+    package func restartIfUnattended() async throws(OperatorError) {
+        guard !isRunning, isRestartDue else { return }
+        await collectExits()
+        try ledger.withLock { ledger throws(OperatorError) in try restart(ledger.start) }
+    }
+
+    private var isRestartDue: Bool {
+        let now = clocks.monotonicNow()
+        let known = state.withLock { $0 }
+        if known.isBusy || known.isShuttingDown { return false }
+        if let cause = known.lastCause, cause.saysDataIsLost || cause.saysItWasRemoved {
+            return false
+        }
+        if let last = known.lastUnaskedStart, now - last < Self.restartInterval { return false }
+        return now - known.lastContact >= Self.silence
+    }
+
+    private func restart(_ start: OrderLedger.Start?) throws(OperatorError) {
+        guard let start, start.podUID == identity.podUID, isRestartDue else { return }
+        let now = clocks.monotonicNow()
+        state.withLock { $0.lastUnaskedStart = now }
+        guard let record = try volume.files.recordCopy(), volume.state(in: record) == .intact
+        else { return }
+        logger.warning("restarting the member, because no operator is in contact")
+        _ = try launch(start.arguments, as: .existing)
+    }
+
+    /// Sends the member SIGTERM, and starts no other. The kubelet enforces the grace period.
+    package func shutDown() throws(OperatorError) {
+        state.withLock { $0.isShuttingDown = true }
+        try ledger.withLock { _ throws(OperatorError) in
+            _ = try processes.stop(volume.files.data, patience: .seconds(3600))
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import Controller
+import Logging
+import Machine
+import Storage
+
+/// What an agent must remember of its orders when its container restarts.
+///
+/// The start order has a file of its own, so that a stop can delete it on a full volume.
+struct OrderLedger: Sendable {
+    struct Start: Sendable, Codable {
+        let podUID: String
+        let arguments: [String]
+    }
+
+    private(set) var newest: Order.Serial?
+    /// Nil if no start was ordered, or a stop was ordered since.
+    private(set) var start: Start?
+    private var savedEpoch: UInt64?
+    private let volume: String
+    private let disk: any Disk
+
+    private var serialFile: String { volume + "/order.json" }
+    private var startFile: String { volume + "/start.json" }
+
+    init(volume: String, disk: any Disk, logger: Logger) {
+        self.volume = volume
+        self.disk = disk
+        do throws(OperatorError) {
+            newest = try StateFile.load(Order.Serial.self, at: serialFile, on: disk)
+            savedEpoch = newest?.epoch
+            start = try StateFile.load(Start.self, at: startFile, on: disk)
+        } catch {
+            // Exiting would put the member's data out of the operator's reach.
+            logger.warning("cannot read the last order", metadata: ["error": "\(error.what)"])
+        }
+    }
+
+    mutating func admit(_ serial: Order.Serial) throws(OperatorError) {
+        if let newest, serial <= newest {
+            throw OperatorError(
+                .refused,
+                "order \(serial.sequence) of epoch \(serial.epoch) is stale: the agent has "
+                    + "received order \(newest.sequence) of epoch \(newest.epoch)"
+            )
+        }
+        newest = serial
+    }
+
+    mutating func saveEpoch() throws(OperatorError) {
+        if savedEpoch != newest?.epoch { try saveSerial() }
+    }
+
+    mutating func saveSerial() throws(OperatorError) {
+        guard let newest else { return }
+        try write(StateFile.encode(newest), to: serialFile)
+        savedEpoch = newest.epoch
+    }
+
+    mutating func save(_ start: Start) throws(OperatorError) {
+        try saveSerial()
+        try write(StateFile.encode(start), to: startFile)
+        self.start = start
+    }
+
+    mutating func forgetStart() throws(OperatorError) {
+        start = nil
+        do throws(DiskError) {
+            guard try disk.status(startFile) != nil else { return }
+            try disk.remove(startFile)
+            try disk.syncDirectory(volume)
+        } catch {
+            throw OperatorError(state: error)
+        }
+    }
+
+    private func write(_ bytes: [UInt8], to path: String) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in try disk.replace(path, with: bytes) }
+    }
+}

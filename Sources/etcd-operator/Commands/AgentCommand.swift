@@ -1,0 +1,49 @@
+import Agent
+import ArgumentParser
+import ClusterAPI
+import Glibc
+import Logging
+import Machine
+
+struct AgentCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "agent",
+        abstract: "Run one member in a Kubernetes Pod, as the operator orders.",
+        discussion: """
+            The operator makes this the command of every member Pod. It needs POD_UID and POD_IP \
+            in its environment, takes orders over mutual TLS on port 2381, and serves /livez and \
+            /readyz on port 2382.
+            """,
+        shouldDisplay: false
+    )
+
+    @Option(help: "The cluster's namespace.") var namespace: String
+    @Option(help: "The cluster's name.") var cluster: String
+    @Option(help: "The member's name.") var member: String
+    @Option(help: "Where the member's volume is mounted.") var volume: String
+    @Option(help: "A directory with ca.crt, tls.crt and tls.key.") var certificates: String
+
+    func run() async throws {
+        guard let podUID = environment("POD_UID"), let podIP = environment("POD_IP") else {
+            throw CommandFailure(
+                .usage,
+                "POD_UID or POD_IP is not set",
+                remedy: "this command runs only in the Pods that the operator creates"
+            )
+        }
+        let interruption = Interruption()
+        _ = signal(SIGPIPE, SIG_IGN)
+        raiseFileLimit()
+        let identity = AgentIdentity(
+            cluster: ClusterName(namespace: namespace, name: cluster),
+            member: member,
+            podUID: podUID,
+            podIP: podIP
+        )
+        let logger = Logger(label: "agent") { StreamLogHandler(label: $0, stream: LogStream()) }
+        let daemon = try AgentDaemon(identity, volume: volume, logger: logger) { bytes in
+            _ = Terminal.standardOutput.write(bytes: bytes)
+        }
+        try await daemon.run(certificates: certificates) { await interruption.first() }
+    }
+}
