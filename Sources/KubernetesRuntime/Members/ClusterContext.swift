@@ -1,0 +1,49 @@
+package import ClusterAPI
+package import Controller
+package import KubernetesAPI
+package import Logging
+
+/// What the runtime of one cluster needs from the operator around it.
+package struct ClusterContext: Sendable {
+    package let name: ClusterName
+    package let api: any APIServer
+    /// The `ownerReferences` entry that names the EtcdCluster.
+    package let owner: Object
+    package let memberImage: String
+    /// Nil for Kubernetes' default.
+    package let pullPolicy: String?
+    /// The cached Pods and PVCs of the cluster's namespace. They may include other clusters'.
+    package let pods: @Sendable () -> [Object]
+    package let claims: @Sendable () -> [Object]
+    package let node: @Sendable (_ name: String) -> Object?
+    /// The EtcdCluster's current annotations.
+    package let annotations: @Sendable () -> [String: String]
+    package let clocks: Clocks
+    package let logger: Logger
+
+    package init(
+        name: ClusterName,
+        api: any APIServer,
+        owner: Object,
+        memberImage: String,
+        pullPolicy: String?,
+        pods: @escaping @Sendable () -> [Object],
+        claims: @escaping @Sendable () -> [Object],
+        node: @escaping @Sendable (_ name: String) -> Object?,
+        annotations: @escaping @Sendable () -> [String: String],
+        clocks: Clocks,
+        logger: Logger
+    ) {
+        self.name = name
+        self.api = api
+        self.owner = owner
+        self.memberImage = memberImage
+        self.pullPolicy = pullPolicy
+        self.pods = pods
+        self.claims = claims
+        self.node = node
+        self.annotations = annotations
+        self.clocks = clocks
+        self.logger = logger
+    }
+}
