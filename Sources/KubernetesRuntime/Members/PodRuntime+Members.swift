@@ -1,0 +1,209 @@
+import Agent
+package import ClusterAPI
+package import Controller
+import KubernetesAPI
+package import Planning
+import Synchronization
+
+extension PodRuntime {
+    // MARK: - Addresses
+
+    package func place(
+        members count: Int,
+        in network: ClusterSpec.Network,
+        uid: String
+    ) async throws(OperatorError) -> [ClusterRecord.Slot] {
+        (0..<count).map { slot(ordinal: $0) }
+    }
+
+    package func confirmPlacement(
+        of record: ClusterRecord
+    ) async throws(OperatorError) -> [ClusterRecord.Slot] {
+        record.slots
+    }
+
+    package func placeNewMember(
+        of record: ClusterRecord,
+        in network: ClusterSpec.Network
+    ) async throws(OperatorError) -> ClusterRecord.Slot {
+        slot(ordinal: record.nextOrdinal)
+    }
+
+    private func slot(ordinal: Int) -> ClusterRecord.Slot {
+        let name = context.name
+        return ClusterRecord.Slot(member: "\(name.name)-\(ordinal)", domain: name.peerDomain)
+    }
+
+    /// Host names are never shared between clusters, so this only notes the record.
+    package func reserve(_ record: ClusterRecord) async {
+        memory.withLock { $0.record = record }
+    }
+
+    package func release(uid: String) async {}
+
+    package func adoptionBlocker(at clientURL: String) async -> String? {
+        "adoption is not supported on Kubernetes"
+    }
+
+    // MARK: - Starting and stopping
+
+    package func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String? {
+        let record = try currentRecord()
+        let name = member.name
+        let known = entry(of: name)
+        guard let report = known.evidence.report, let pod = known.evidence.pod,
+            let node = pod.podNodeName
+        else { return "\(name): \(known.absence.message)" }
+        // Deleting the Pod of a terminating PVC would delete the data.
+        if isOutdated(pod, of: member, in: record), !known.evidence.isClaimGoing {
+            try await delete(.pods, pod, why: "its template has changed")
+            return "the Pod of \(name) is being recreated with the new template"
+        }
+        guard member.launched || report.isNameResolved else {
+            let wait = "\(member.slot.address) does not resolve to its Pod yet"
+            guard let cause = memory.withLock({ $0.sharedError }) else { return wait }
+            return "\(wait); \(cause)"
+        }
+        // Fencing depends on knowing where the member may be running.
+        if records.nodes[name] != node {
+            var nodes = records.nodes.filter { record.member($0.key) != nil }
+            nodes[name] = node
+            try await records.saveNodes(nodes)
+        }
+        return nil
+    }
+
+    /// The agent runs the binary of its own image, which `provide` has checked.
+    package func start(
+        _ member: ClusterRecord.Member,
+        binary: String,
+        arguments: [String],
+        as state: InitialState
+    ) async throws(OperatorError) -> String {
+        let name = member.name
+        let result = try await send(.start(arguments: arguments, state: state), to: name)
+        return "\(result.process ?? "a process") in Pod \(name)"
+    }
+
+    package func stop(
+        _ member: String,
+        gracePeriod: Duration
+    ) async throws(OperatorError) -> String? {
+        let evidence = entry(of: member).evidence
+        if evidence.report == nil, evidence.readError == nil {
+            // Kubernetes itself stops a Pod that was deleted.
+            guard let pod = evidence.pod, pod.hasContainerStarted, !pod.isTerminating,
+                !evidence.isFenced
+            else { return nil }
+        }
+        return try await send(.stop(gracePeriod: gracePeriod), to: member).process
+    }
+
+    // MARK: - Volumes
+
+    package var location: String { "namespace \(namespace)" }
+
+    package func location(of member: String) -> String {
+        guard let record = memory.withLock({ $0.record }) else { return "the PVC of \(member)" }
+        return "PVC \(objects(record).claimName(of: member))"
+    }
+
+    /// `leftovers` has reported any earlier cluster's PVC.
+    package func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]? {
+        nil
+    }
+
+    package func initialize(uid: String) async throws(OperatorError) {}
+
+    package func missingDisks(of spec: ClusterSpec) async -> [String] { [] }
+
+    package func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError) {
+        try await send(.stamp(record: record), to: member)
+    }
+
+    /// Skips unreachable members; `maintain` catches up when they return.
+    package func updateCopies(of record: ClusterRecord) async -> [OperatorError] {
+        memory.withLock { $0.record = record }
+        var errors: [OperatorError] = []
+        for name in record.members.map(\.name) {
+            let known = entry(of: name)
+            guard known.evidence.report?.volume.state == .intact, known.copy != record else {
+                continue
+            }
+            do throws(OperatorError) {
+                try await send(.updateCopy(record: record), to: name)
+                memory.withLock { $0.members[name, default: Entry()].copy = record }
+            } catch {
+                errors.append(error)
+            }
+        }
+        return errors
+    }
+
+    package func checkUnused(_ member: String) async throws(OperatorError) {
+        if entry(of: member).evidence.isFenced { return }
+        try await send(.checkUnused, to: member)
+    }
+
+    /// Trashing only labels a PVC, so this has to protect only a recovery's reads.
+    package func checkMovable(_ member: String) async throws(OperatorError) {
+        guard try currentRecord().recovery != nil else { return }
+        // The planner stops only running members. The agent of one that has crashed would restart
+        // it if the operator went away during the recovery.
+        try await send(.stop(gracePeriod: .seconds(10)), to: member)
+        try await send(.checkUnused, to: member)
+    }
+
+    package func markDamaged(_ member: String, because reason: String) async throws(OperatorError) {
+        try await send(.markDamaged(reason: reason), to: member)
+    }
+
+    package func moveToTrash(
+        _ member: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> String? {
+        // The label comes first: it keeps `maintain` from recreating the Pod.
+        let claim = try await findClaim(of: member, record)
+        if let claim {
+            var metadata: Object = [:]
+            metadata["labels", MetadataKey.trash] = "true"
+            try await patch(.claims, claim, metadata: metadata)
+        }
+        if let pod = try await findPod(of: member, record) {
+            try await delete(.pods, pod, why: "it is no longer a member")
+        }
+        guard let claim, !claim.isTerminating else { return nil }
+        return "PVC \(claim.name) with the label \(MetadataKey.trash)=true"
+    }
+
+    // MARK: - Not supported
+
+    package func clusterVersion(in member: String) async throws(OperatorError) -> EtcdVersion? {
+        throw unsupported("engine etcd")
+    }
+
+    package func verifyWAL(
+        of member: String,
+        binary: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) {
+        throw unsupported("engine etcd")
+    }
+
+    package func move(
+        _ member: String,
+        from source: String,
+        to target: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> Bool {
+        throw unsupported("moving data between volumes")
+    }
+
+    package func discard(_ record: ClusterRecord) async throws(OperatorError) -> String {
+        throw unsupported("deleting a cluster's data")
+    }
+
+    package func purge(_ trash: String) async throws(OperatorError) {
+        throw unsupported("purging the trash")
+    }
+}

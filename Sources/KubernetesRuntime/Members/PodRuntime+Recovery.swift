@@ -1,0 +1,120 @@
+import Agent
+package import Controller
+import KubernetesAPI
+package import Planning
+
+/// A recovery: the survivor's agent makes a snapshot, and the seed's agent restores it.
+extension PodRuntime {
+    package func checkSpaceToSalvage(_ member: String) async throws(OperatorError) {
+        try await send(.checkSpaceToSalvage, to: member)
+    }
+
+    package func salvage(
+        _ member: String,
+        etcd: String?
+    ) async throws(OperatorError) -> Recovery.Salvaged {
+        guard etcd == nil else { throw unsupported("engine etcd") }
+        return try await send(.salvage, to: member).required(\.salvaged)
+    }
+
+    /// `maintain` has created the seed's PVC and Pod.
+    package func seed(
+        _ member: ClusterRecord.Member,
+        from snapshot: Recovery.Salvaged,
+        token: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) {
+        guard let recovery = record.recovery, recovery.restore == nil,
+            let survivor = recovery.source?.survivor
+        else { throw unsupported("restoring a backup") }
+        await awaitAgent(of: member.name, in: record)
+        let digest = try await copySnapshot(snapshot.snapshot, from: survivor, to: member.name)
+        let order = Order.seed(
+            member: member,
+            snapshot: snapshot,
+            sha256: digest,
+            token: token,
+            record: record
+        )
+        try await send(order, to: member.name)
+    }
+
+    /// Waits up to a minute. If the agent stays away, the next order says why.
+    private func awaitAgent(of member: String, in record: ClusterRecord) async {
+        let deadline = context.clocks.monotonicNow() + .seconds(60)
+        while !Task.isCancelled, context.clocks.monotonicNow() < deadline {
+            await inspect(member, in: record)
+            if isReachable(member) || !entry(of: member).absence.isTransient { return }
+            try? await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    /// Returns the snapshot's SHA-256, as the source computed it.
+    private func copySnapshot(
+        _ path: String,
+        from source: String,
+        to target: String
+    ) async throws(OperatorError) -> String {
+        var offset: Int64 = 0
+        while true {
+            let result = try await send(.readSnapshot(path: path, offset: offset), to: source)
+            let chunk = try result.required(\.chunk)
+            try await send(.writeSnapshot(chunk: chunk, offset: offset), to: target)
+            if let digest = result.sha256 { return digest }
+            guard chunk.count > 0 else {
+                throw OperatorError(.control, "the snapshot of \(source) ends without a checksum")
+            }
+            offset += Int64(chunk.count)
+        }
+    }
+
+    package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
+        for name in record.recovery?.retiring ?? [] {
+            await inspect(name, in: record)
+            do throws(OperatorError) {
+                if isReachable(name) { try await send(.retire(record: record), to: name) }
+            } catch {
+                // Clients are waiting, and no Pod is ever created for a trashed PVC.
+                warn("cannot mark an old member's data as retired", error)
+            }
+            _ = try await moveToTrash(name, in: record)
+        }
+    }
+
+    /// Work on an unreachable volume stays: it takes space, but is cleared before any reuse.
+    package func clearRecoveryWork() async throws(OperatorError) -> Bool {
+        var isClear = true
+        for member in try currentRecord().members {
+            guard entry(of: member.name).evidence.report?.volume.state == .intact else { continue }
+            let result = try await send(.clearRecoveryWork, to: member.name)
+            if try !result.required(\.flag) { isClear = false }
+        }
+        return isClear
+    }
+
+    /// The PVC stays, and passes to the next seed or member with this name.
+    package func clearSeed(_ member: String) async throws(OperatorError) -> Bool {
+        let record = try currentRecord()
+        // Nothing is written to a seed before this phase, and it has no Pod.
+        guard record.clusterBeingBuilt != nil else { return true }
+        await inspect(member, in: record)
+        let known = entry(of: member)
+        if known.evidence.report != nil {
+            return try await send(.clearSeed(record: record), to: member).required(\.flag)
+        }
+        if known.evidence.readError == nil, known.evidence.claim?.isClaimUnbound ?? true {
+            return true
+        }
+        if known.absence.isTransient { return false }
+        throw OperatorError(
+            .control,
+            "cannot reach \(member), the new cluster's first member: \(known.absence.message)",
+            remedy: "fix that, or delete \(location(of: member)), which holds only a copy"
+        )
+    }
+
+    /// Only a restore has a safety backup or a fetched snapshot, and `seed` refuses restores.
+    package func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError) {}
+
+    package func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError) {}
+}

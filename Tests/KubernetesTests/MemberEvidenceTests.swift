@@ -1,0 +1,135 @@
+import Agent
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import Planning
+import Testing
+
+@Suite struct MemberEvidenceTests {
+    private let claim: Object = ["spec": ["volumeName": "pv"], "status": ["phase": "Bound"]]
+    private let createdAt = Timestamp(seconds: 1000)
+
+    private func launched(pod: Object? = nil, claim: Object? = nil) -> MemberEvidence {
+        var evidence = MemberEvidence()
+        evidence.id = "a1"
+        evidence.isLaunched = true
+        evidence.pod = pod
+        evidence.claim = claim
+        return evidence
+    }
+
+    private func node(ready: Bool) -> Object {
+        let condition: Object = ["type": "Ready", "status": .string(ready ? "True" : "Unknown")]
+        return ["metadata": ["name": "node1"], "status": ["conditions": [condition]]]
+    }
+
+    private func pod(_ containerState: Object) -> Object {
+        var pod: Object = ["spec": ["nodeName": "node1"]]
+        pod["metadata", "creationTimestamp"] = .string(createdAt.description)
+        pod["status", "containerStatuses"] = [["name": "member", "state": containerState]]
+        return pod
+    }
+
+    private func report(_ state: DirectoryState, processID: Int32?) -> AgentReport {
+        let cursor = AgentReport.Cursor(agent: "a", exits: 0)
+        var report = AgentReport(cursor: cursor, volume: VolumeObservation(state: state))
+        report.processID = processID
+        return report
+    }
+
+    private func directory(_ evidence: MemberEvidence, after seconds: Int64 = 0) -> DirectoryState {
+        evidence.volume(at: Timestamp(seconds: createdAt.seconds + seconds)).state
+    }
+
+    private func absence(_ evidence: MemberEvidence, after seconds: Int64 = 0) -> Absence? {
+        guard case .unreachable(let found) = directory(evidence, after: seconds) else { return nil }
+        return found
+    }
+
+    private func process(_ evidence: MemberEvidence) -> ProcessState {
+        evidence.process(at: .zero).state
+    }
+
+    @Test func `a member on a dead node is unreachable until a user declares it lost`() throws {
+        var evidence = launched(pod: pod(["running": [:]]), claim: claim)
+        evidence.node = node(ready: false)
+        let found = try #require(absence(evidence))
+        #expect(found.message.contains("add a1 to the annotation"))
+        #expect(!found.isTransient)
+        #expect(process(evidence) == .unreachable)
+        evidence.isDeclaredLost = true
+        #expect(directory(evidence) == .gone)
+        #expect(process(evidence) == ProcessState.none)
+    }
+
+    @Test func `a deleted PVC is a loss only if the member is fenced`() {
+        var evidence = launched()
+        #expect(absence(evidence) != nil)
+        evidence.lastNode = node(ready: false)
+        #expect(absence(evidence) != nil)
+        evidence.lastNode = node(ready: true)
+        #expect(directory(evidence) == .gone)
+        evidence.pod = pod(["running": [:]])
+        #expect(absence(evidence) != nil)
+        var shutDown = node(ready: false)
+        shutDown["spec", "taints"] = [["key": "node.kubernetes.io/out-of-service"]]
+        evidence.lastNode = shutDown
+        #expect(directory(evidence) == .gone)
+        evidence.readError = "timeout"
+        #expect(absence(evidence) != nil)
+    }
+
+    @Test func `a terminating PVC is gone only while its member runs`() {
+        var terminating = claim
+        terminating["metadata", "deletionTimestamp"] = .string(createdAt.description)
+        var evidence = launched(pod: pod(["running": [:]]), claim: terminating)
+        evidence.report = report(.intact, processID: 7)
+        #expect(directory(evidence) == .gone)
+        evidence.report = report(.intact, processID: nil)
+        #expect(directory(evidence) == .intact)
+    }
+
+    @Test func `a blank volume is a loss only under a running member`() {
+        let blank = DirectoryState.unreachable(Absence("its volume is blank", isTransient: false))
+        var evidence = launched(pod: pod(["running": [:]]), claim: claim)
+        evidence.report = report(blank, processID: nil)
+        #expect(absence(evidence) != nil)
+        evidence.report = report(blank, processID: 7)
+        #expect(directory(evidence) == .gone)
+    }
+
+    @Test func `a starting Pod is transient and a missing image is not`() {
+        let starting = launched(
+            pod: pod(["waiting": ["reason": "ContainerCreating"]]),
+            claim: claim
+        )
+        #expect(absence(starting)?.isTransient == true)
+        let failing = launched(pod: pod(["waiting": ["reason": "ErrImagePull"]]), claim: claim)
+        let expected = Absence("its container cannot start: ErrImagePull", isTransient: false)
+        #expect(absence(failing) == expected)
+    }
+
+    @Test func `an unschedulable Pod names its storage class`() throws {
+        let cause = "pod has unbound immediate PersistentVolumeClaims"
+        var pending = pod(.null)
+        pending["spec", "nodeName"] = .null
+        pending["status", "conditions"] = [["type": "PodScheduled", "message": .string(cause)]]
+        let unbound: Object = [
+            "spec": ["storageClassName": "fast"], "status": ["phase": "Pending"],
+        ]
+        let evidence = launched(pod: pending, claim: unbound)
+        #expect(absence(evidence, after: 5)?.isTransient == true)
+        let late = try #require(absence(evidence, after: 20))
+        #expect(!late.isTransient)
+        #expect(late.message.contains("storage class \"fast\""))
+    }
+
+    @Test func `a member without a Pod counts as stopped only at zero replicas`() {
+        var evidence = launched(claim: claim)
+        #expect(process(evidence) == .unreachable)
+        evidence.isHibernating = true
+        #expect(process(evidence) == ProcessState.none)
+        #expect(absence(evidence)?.isTransient == true)
+    }
+}

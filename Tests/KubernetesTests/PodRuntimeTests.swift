@@ -1,0 +1,133 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import Logging
+import Planning
+import Synchronization
+import Testing
+
+/// Stores objects by resource and name. No Pod gets an address, so no agent is ever contacted.
+private final class ObjectServer: APIServer {
+    let stored = Mutex<[String: Object]>([:])
+
+    func object(_ key: String) -> Object? { stored.withLock { $0[key] } }
+
+    func put(_ object: Object?, at key: String) { stored.withLock { $0[key] = object } }
+
+    func send(_ request: APIRequest) async throws(APIError) -> Object {
+        let key = "\(request.resource.kind)/\(request.name)"
+        if request.verb == .create || request.verb == .apply { put(request.body, at: key) }
+        guard let found = object(key) else {
+            throw APIError(status: 404, reason: "NotFound", message: "not found")
+        }
+        if request.verb == .delete { put(nil, at: key) }
+        return found
+    }
+}
+
+private func newRecord() -> ClusterRecord {
+    let slots: [ClusterRecord.Slot] = (0..<3).map {
+        ClusterRecord.Slot(member: "db-\($0)", domain: "db-peers.default.svc")
+    }
+    let cluster = EtcdCluster(metadata: Metadata(name: "db"))
+    return ClusterRecord(cluster: cluster, uid: "u1", token: "t", slots: slots, source: "test")
+}
+
+@Suite struct ClusterObjectsTests {
+    private let objects = ClusterObjects(newRecord(), owner: ["name": "db"])
+
+    private func template(_ record: ClusterRecord, image: String) -> PodTemplate {
+        PodTemplate(of: record.members[0], in: record, defaultImage: image)
+    }
+
+    @Test func `a PVC has no owner and holds four times the quota`() {
+        let claim = objects.claim(of: "db-0", storage: newRecord().applied.spec.storage)
+        #expect(claim.name == "db-0-u1")
+        #expect(claim["metadata", "ownerReferences"].isNull)
+        #expect(claim["spec", "resources", "requests", "storage"].stringValue == "32Gi")
+    }
+
+    @Test func `the budget lets one of three voters go`() {
+        #expect(objects.disruptionBudget["spec", "minAvailable"].intValue == 2)
+    }
+
+    @Test func `a Pod mounts only the agent's key, and node affinity keeps members apart`() {
+        var record = newRecord()
+        let affinity: Object = ["nodeAffinity": ["key": "value"]]
+        record.applied.spec.pod.affinity = affinity.tree
+        let pod = objects.pod(of: "db-0", template: template(record, image: "a"), pullPolicy: nil)
+        let items = pod["spec", "volumes"].items[1]["secret", "items"].items
+        let keys: [String] = items.compactMap { $0["key"].stringValue }
+        #expect(keys == ["ca.crt", "tls.crt", "tls.key"])
+        #expect(
+            pod["spec", "affinity"].fields.keys.sorted() == ["nodeAffinity", "podAntiAffinity"]
+        )
+    }
+
+    @Test func `an operator upgrade changes no recorded template`() {
+        var record = newRecord()
+        let before = template(record, image: "a").fingerprint
+        #expect(template(record, image: "b").fingerprint != before)
+        record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: [])
+        #expect(template(record, image: "b").fingerprint == before)
+    }
+}
+
+@Suite struct PodRuntimeTests {
+    private let server = ObjectServer()
+
+    /// Its caches stay empty, as if they lagged forever.
+    private func makeRuntime() -> PodRuntime {
+        let clocks = Clocks(monotonicNow: { .zero }, wallNow: { Timestamp(seconds: 0) })
+        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        let resource: Object = ["metadata": ["name": "db", "namespace": "default"]]
+        let records = ConfigMapRecords(
+            resource: resource,
+            api: server,
+            clocks: clocks,
+            logger: logger
+        )
+        let context = ClusterContext(
+            name: ClusterName(name: "db"),
+            api: server,
+            owner: ["name": "db"],
+            memberImage: "a",
+            pullPolicy: nil,
+            pods: { [] },
+            claims: { [] },
+            node: { _ in nil },
+            annotations: { [:] },
+            clocks: clocks,
+            logger: logger
+        )
+        return PodRuntime(context: context, records: records)
+    }
+
+    @Test func `a deleted Pod is recreated, and a launched member's PVC never`() async {
+        let runtime = makeRuntime()
+        var record = newRecord()
+        await runtime.maintain(record)
+        #expect(server.object("PersistentVolumeClaim/db-1-u1") != nil)
+        record.phase = .bootstrapped
+        for index in record.members.indices { record.members[index].launched = true }
+        server.put(nil, at: "Pod/db-0")
+        server.put(nil, at: "PersistentVolumeClaim/db-1-u1")
+        await runtime.maintain(record)
+        await runtime.maintain(record)
+        #expect(server.object("Pod/db-0") != nil)
+        #expect(server.object("Pod/db-1") == nil)
+        #expect(server.object("PersistentVolumeClaim/db-1-u1") == nil)
+    }
+
+    @Test func `another application's Service is reported and left alone`() async {
+        let foreign: Object = ["metadata": ["name": "db"]]
+        server.put(foreign, at: "Service/db")
+        let runtime = makeRuntime()
+        await runtime.maintain(newRecord())
+        #expect(server.object("Service/db") == foreign)
+        #expect(server.object("Pod/db-0") == nil)
+        let state = await runtime.state(of: "db-0", in: newRecord())
+        #expect("\(state)".contains("Service db exists"))
+    }
+}
