@@ -48,12 +48,13 @@ package actor ClusterWorker {
 
     /// - Parameters:
     ///   - executor: The worker observes and reports through the executor's ports.
+    ///   - backups: Nil if the runtime supports no backups.
     ///   - backupWork: If nil, no backup job runs.
     ///   - planner: The simulator injects bugs here.
     package init(
         specs: any SpecProvider,
         executor: Executor,
-        backups: any BackupReader,
+        backups: (any BackupReader)?,
         backupWork: (any BackupWork)?,
         fleet: Fleet,
         planner: @escaping @Sendable (Observation) -> Plan,

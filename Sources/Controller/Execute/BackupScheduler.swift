@@ -19,7 +19,7 @@ final class BackupScheduler {
     }
 
     private let cluster: ClusterName
-    private let backups: any BackupReader
+    private let backups: (any BackupReader)?
     private let fleet: Fleet
     private var running: Set<BackgroundJob.Kind> = []
     /// A job records its own failures, but one that is killed cannot, so it needs a backoff here.
@@ -33,7 +33,7 @@ final class BackupScheduler {
     private var deltaLogStarted = Duration.zero
     private var deltaLogBackoff = Duration.seconds(1)
 
-    init(cluster: ClusterName, backups: any BackupReader, fleet: Fleet) {
+    init(cluster: ClusterName, backups: (any BackupReader)?, fleet: Fleet) {
         self.cluster = cluster
         self.backups = backups
         self.fleet = fleet
@@ -91,7 +91,7 @@ final class BackupScheduler {
         switch job {
         case .take, .checkStore:
             if let error { return failure(.backupFailed, error, backoff: .seconds(60)) }
-            guard job != .checkStore, let last = await backups.lastBackup() else {
+            guard job != .checkStore, let last = await backups?.lastBackup() else {
                 return Completion()
             }
             var completion = Completion(events: [(.normal, .backupTaken, last.summary)])
@@ -108,7 +108,7 @@ final class BackupScheduler {
         case .fetch(let restore): return await evaluateFetch(of: restore, error)
         case .drill:
             if let error { return failure(.drillFailed, error, backoff: .seconds(600)) }
-            guard let drill = await backups.lastDrill() else { return Completion() }
+            guard let drill = await backups?.lastDrill() else { return Completion() }
             return Completion(events: [(.normal, .drillPassed, drill.summary)])
         }
     }
@@ -122,7 +122,7 @@ final class BackupScheduler {
         let wasCanceled = fetch?.isCanceled == true
         fetch = nil
         if wasCanceled { return Completion() }
-        let prepared = await backups.preparedRestore()
+        let prepared = await backups?.preparedRestore()
         let recorded = prepared.flatMap { $0.answers(restore) ? $0.tried : nil }
         guard let error, recorded == nil || recorded == lastFetch else {
             (lastFetch, fetchesWithoutResult) = (recorded, 0)

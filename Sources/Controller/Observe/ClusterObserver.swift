@@ -22,7 +22,7 @@ final class ClusterObserver {
     private let runtime: any Runtime
     private let volumes: any VolumeReader
     private let members: any Members
-    private let backups: any BackupReader
+    private let backups: (any BackupReader)?
     private let fleet: Fleet
     private let watchdog: Watchdog
     private let clocks: Clocks
@@ -33,7 +33,7 @@ final class ClusterObserver {
         runtime: any Runtime,
         volumes: any VolumeReader,
         members: any Members,
-        backups: any BackupReader,
+        backups: (any BackupReader)?,
         fleet: Fleet,
         watchdog: Watchdog,
         clocks: Clocks
@@ -78,8 +78,8 @@ final class ClusterObserver {
         let space = await volumes.space(of: record)
         seen.space = space.own
         seen.disks = space.others
-        seen.backups = await backups.observe(seen.spec.backup)
-        seen.prepared = await backups.preparedRestore()
+        seen.backups = await backups?.observe(seen.spec.backup)
+        seen.prepared = await backups?.preparedRestore()
 
         if memberHistories.isEmpty {
             for member in lastStatus?.members ?? [] { self[member.name].restarts = member.restarts }
@@ -106,7 +106,7 @@ final class ClusterObserver {
         }
         history.fill(&seen)
         seen.fleet = fleet.observe(seen, record)
-        if restoreWithSnapshot(seen) != nil { seen.fetching = await backups.fetchProgress() }
+        if restoreWithSnapshot(seen) != nil { seen.fetching = await backups?.fetchProgress() }
         return Report(seen: seen, exits: exits, reusedProbes: reuses)
     }
 
