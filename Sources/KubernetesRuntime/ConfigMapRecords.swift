@@ -1,21 +1,269 @@
 package import ClusterAPI
 package import Controller
+package import KubernetesAPI
+package import Logging
+import Machine
 package import Planning
+import Synchronization
 
-/// Stores a cluster's record in the ConfigMap `<cluster>-record`.
-package final class ConfigMapRecords: Sendable {
+/// Stores a cluster's record in the ConfigMap `<cluster>-record`, which has no owner and so
+/// outlives the EtcdCluster.
+///
+/// Loading raises the ConfigMap's epoch, and every write is a compare-and-swap, so an earlier
+/// operator cannot overwrite a later one's record. Only the cluster's worker may load and save.
+package final class ConfigMapRecords: Records {
+    private struct Contents {
+        var record: ClusterRecord
+        var epoch: UInt64
+        var nodes: [String: String]
+        var resourceVersion = ""
+    }
+
+    private struct State {
+        /// What this operator last wrote; nil until it has an epoch.
+        var contents: Contents?
+        var checkedAt = Duration.zero
+        var superseded: OperatorError?
+    }
+
+    private static let checkInterval = Duration.seconds(30)
+    private static let writeAttempts = 3
+
     package let name: ClusterName
+    let publisher: StatusPublisher
+    private let api: any APIServer
+    private let journalStore: JournalStore
+    private let clocks: Clocks
+    private let logger: Logger
+    private let state = Mutex(State())
+
+    /// - Parameter resource: The EtcdCluster, as the API server returned it.
+    package init(resource: Object, api: any APIServer, clocks: Clocks, logger: Logger) {
+        name = resource.clusterName
+        publisher = StatusPublisher(resource: resource, api: api, clocks: clocks, logger: logger)
+        journalStore = JournalStore(resource: resource, api: api)
+        self.api = api
+        self.clocks = clocks
+        self.logger = logger
+    }
+
+    package var location: String { "configmap \(name)-record" }
 
     /// Higher than that of every earlier operator; zero until the record is loaded or created.
-    package var epoch: UInt64 { 0 }
+    package var epoch: UInt64 { contents?.epoch ?? 0 }
 
     /// The node on which each member was last started.
-    package var nodes: [String: String] { [:] }
+    package var nodes: [String: String] { contents?.nodes ?? [:] }
+
+    /// Another operator has taken the record over, and this one can never write it again.
+    package var isSuperseded: Bool { state.withLock { $0.superseded != nil } }
+
+    private var contents: Contents? { state.withLock { $0.contents } }
+
+    // MARK: - Record
+
+    package func load() async throws(OperatorError) -> ClusterRecord? {
+        if let contents { return contents.record }
+        guard let stored = try await read() else {
+            guard let clusterID = publisher.latest?.clusterID else { return nil }
+            // An empty cluster would look healthy (safety rule 11).
+            throw OperatorError(
+                .state,
+                "the cluster record is missing, but the status shows that cluster \(clusterID) ran",
+                at: location,
+                remedy:
+                    "restore the ConfigMap, or delete the EtcdCluster and its PVCs to start over"
+            )
+        }
+        var claimed = try decode(stored)
+        claimed.epoch += 1
+        try await claim(claimed)
+        return claimed.record
+    }
+
+    package func save(_ record: ClusterRecord) async throws(OperatorError) {
+        guard var changed = contents else {
+            return try await claim(Contents(record: record, epoch: 1, nodes: [:]))
+        }
+        changed.record = record
+        try await replace(with: changed)
+    }
 
     /// Replaces `nodes`, and returns once that is durable.
-    package func saveNodes(_ nodes: [String: String]) async throws(OperatorError) {}
+    package func saveNodes(_ nodes: [String: String]) async throws(OperatorError) {
+        guard var changed = contents else {
+            throw OperatorError(.state, "the cluster has no record yet", at: location)
+        }
+        changed.nodes = nodes
+        try await replace(with: changed)
+    }
 
-    package init(name: ClusterName) {
-        self.name = name
+    /// Repairs a deleted or edited ConfigMap while the record is still in memory. An idle cluster
+    /// may not save its record for months.
+    func checkIfDue() async throws(OperatorError) {
+        let now = clocks.monotonicNow()
+        let current = state.withLock { $0 }
+        guard let known = current.contents, now - current.checkedAt >= Self.checkInterval
+        else { return }
+        state.withLock { $0.checkedAt = now }
+        let stored = try await read()
+        if stored?.resourceVersion != known.resourceVersion { try await replace(with: known) }
+    }
+
+    /// Takes an epoch. It is never retried: after a lost response, the same epoch in the ConfigMap
+    /// could be another operator's. The next `load` raises it again.
+    private func claim(_ claimed: Contents) async throws(OperatorError) {
+        do throws(APIError) {
+            try await write(claimed)
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+    }
+
+    private func replace(with changed: Contents) async throws(OperatorError) {
+        if let error = state.withLock({ $0.superseded }) { throw error }
+        var next = changed
+        var attempts = 0
+        while true {
+            do throws(APIError) {
+                return try await write(next)
+            } catch {
+                attempts += 1
+                let isUnclear = error.status == 0 || error.status >= 500
+                let mayRetry = isUnclear || error.isConflict || error.isNotFound
+                guard mayRetry, attempts < Self.writeAttempts else {
+                    throw OperatorError(.state, error.description)
+                }
+            }
+            next.resourceVersion = try await versionToReplace()
+        }
+    }
+
+    /// Empty if the ConfigMap was deleted. Throws if it has another epoch.
+    private func versionToReplace() async throws(OperatorError) -> String {
+        guard let stored = try await read() else {
+            logger.warning("the record's ConfigMap was deleted; recreating it")
+            return ""
+        }
+        let found = stored["data", "epoch"].stringValue ?? "none"
+        if found == String(epoch) { return stored.resourceVersion }
+        let error = OperatorError(
+            .locked,
+            "the record has epoch \(found) instead of \(epoch), so this operator no longer manages "
+                + "the cluster",
+            at: location,
+            remedy: "make sure that only one installation watches the namespace, and restart it"
+        )
+        state.withLock { $0.superseded = error }
+        await publisher.warn(.stepFailed, error.description)
+        throw error
+    }
+
+    private func read() async throws(OperatorError) -> Object? {
+        do throws(APIError) {
+            return try await api.get(.configMaps, namespace: name.namespace, name: objectName)
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+    }
+
+    /// Creates the ConfigMap if `new` has no resource version.
+    private func write(_ new: Contents) async throws(APIError) {
+        var object = Object.configMap(objectName, of: name)
+        object["metadata", "labels", "etcd-operator.dev/uid"] = .string(new.record.uid)
+        let text = String(decoding: StateFile.encode(new.record), as: UTF8.self)
+        object["data", "cluster.json"] = .string(text)
+        object["data", "epoch"] = .string(String(new.epoch))
+        object["data", "nodes"] = .string(Object.strings(new.nodes).json)
+        var written = new
+        if new.resourceVersion.isEmpty {
+            written.resourceVersion = try await api.create(.configMaps, object).resourceVersion
+        } else {
+            object["metadata", "resourceVersion"] = .string(new.resourceVersion)
+            written.resourceVersion = try await api.update(.configMaps, object).resourceVersion
+        }
+        state.withLock { $0.contents = written }
+    }
+
+    private var objectName: String { "\(name.name)-record" }
+
+    private func decode(_ stored: Object) throws(OperatorError) -> Contents {
+        let data = stored["data"].stringFields
+        guard let text = data["cluster.json"], let epoch = UInt64(data["epoch"] ?? ""),
+            epoch < UInt64.max, let nodes = try? Object(json: Array((data["nodes"] ?? "").utf8))
+        else { throw unusable("cluster.json, epoch or nodes is missing or invalid") }
+        var record: ClusterRecord
+        do throws(StateFile.Unusable) {
+            record = try StateFile.decode(ClusterRecord.self, from: Array(text.utf8))
+        } catch {
+            throw unusable(error.reason)
+        }
+        guard record.cluster == name else { throw unusable("it belongs to \(record.cluster)") }
+        if let flaw = record.flaw { throw unusable(flaw) }
+        record.latchDefaults()
+        return Contents(
+            record: record,
+            epoch: epoch,
+            nodes: nodes.stringFields,
+            resourceVersion: stored.resourceVersion
+        )
+    }
+
+    private func unusable(_ reason: String) -> OperatorError {
+        OperatorError(
+            .state,
+            "cannot load the cluster record: \(reason)",
+            at: location,
+            remedy: "restore the ConfigMap, or rename the cluster if the ConfigMap is not its own"
+        )
+    }
+
+    /// The EtcdCluster is the declaration, so there is nothing to store or remove.
+    package func saveDeclaration(_ cluster: EtcdCluster) async throws(OperatorError) {}
+
+    package func removeDeclaration() async throws(OperatorError) -> Bool { false }
+
+    // MARK: - Status, events and journal
+
+    package func status() async throws(OperatorError) -> ClusterStatus? { publisher.latest }
+
+    /// The status subresource never creates an object, whatever `creating` says.
+    package func saveStatus(_ status: ClusterStatus, creating: Bool) async throws(OperatorError) {
+        try await publisher.publish(status)
+    }
+
+    package func saveBackupRequests(_ requests: [EtcdBackup]) async throws(OperatorError) {
+        if requests.isEmpty { return }
+        throw OperatorError(.refused, "EtcdBackup is not supported on Kubernetes yet")
+    }
+
+    package func appendEvent(_ event: Event) async throws(OperatorError) {
+        await publisher.publish(event)
+    }
+
+    package func journal() async throws(OperatorError) -> [JournalEntry] {
+        try await journalStore.load().entries
+    }
+
+    package func appendToJournal(_ entry: JournalEntry) async throws(OperatorError) {
+        var journal = try await journalStore.load()
+        journal.entries.append(entry)
+        try await journalStore.save(journal)
+    }
+
+    package func unfinishedSteps() async -> [JournalEntry] {
+        // The next append reports a journal that cannot be read.
+        let journal = try? await journalStore.load()
+        return journal?.unfinished ?? []
+    }
+
+    package func saveUnfinishedSteps(_ entries: [JournalEntry]) async {
+        do throws(OperatorError) {
+            var journal = try await journalStore.load()
+            journal.unfinished = entries
+            try await journalStore.save(journal)
+        } catch {
+            logger.warning("cannot save the unfinished steps", metadata: ["error": "\(error)"])
+        }
     }
 }

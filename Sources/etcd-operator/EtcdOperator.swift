@@ -48,8 +48,8 @@ struct EtcdOperator: AsyncParsableCommand {
             Journal.self, Logs.self, Metrics.self, Endpoints.self, Exec.self, Scale.self,
             RolloutCommands.self,
             Down.self, Up.self, Delete.self, BackupCommands.self, Restore.self,
-            ChaosCommands.self, AgentCommand.self,
-            Explain.self, Convert.self, Crd.self, Version.self,
+            ChaosCommands.self, Explain.self, Convert.self, Crd.self, ControllerCommand.self,
+            AgentCommand.self, Version.self,
         ]
     )
 

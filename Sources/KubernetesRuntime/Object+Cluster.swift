@@ -1,0 +1,41 @@
+import ClusterAPI
+import KubernetesAPI
+
+extension Object {
+    /// The name of this EtcdCluster.
+    var clusterName: ClusterName { ClusterName(namespace: namespace, name: name) }
+
+    var generation: Int64 { self["metadata", "generation"].intValue ?? 0 }
+
+    /// Identifies this EtcdCluster in an Event or an owner reference.
+    var clusterReference: Object {
+        [
+            "apiVersion": .string(APIResource.etcdClusters.apiVersion),
+            "kind": .string(APIResource.etcdClusters.kind),
+            "name": .string(name),
+            "uid": .string(uid),
+        ]
+    }
+
+    /// Makes this EtcdCluster an object's controller.
+    var asOwner: Object {
+        var reference = clusterReference
+        reference["controller"] = true
+        return reference
+    }
+
+    static func named(_ name: String, in namespace: String) -> Object {
+        ["metadata": ["name": .string(name), "namespace": .string(namespace)]]
+    }
+
+    /// An empty ConfigMap with a cluster's labels.
+    static func configMap(_ name: String, of cluster: ClusterName) -> Object {
+        var object = Object.named(name, in: cluster.namespace)
+        object["metadata", "labels"] = [
+            "app.kubernetes.io/name": "etcd",
+            "app.kubernetes.io/managed-by": "etcd-operator",
+            "etcd-operator.dev/cluster": .string(cluster.name),
+        ]
+        return object
+    }
+}

@@ -1,0 +1,81 @@
+import ClusterAPI
+package import Controller
+package import KubernetesAPI
+package import Logging
+import Planning
+
+/// Supplies a worker with the spec of its EtcdCluster.
+///
+/// The worker asks once, at the start of each reconcile. That is the only time at which none of
+/// its writes is in flight, so deferred writes of the record and the status are made here too.
+package struct ResourceSpecs: SpecProvider {
+    private let resource: @Sendable () -> Object?
+    private let records: ConfigMapRecords
+    private let logger: Logger
+
+    /// - Parameter resource: Reads the cached EtcdCluster; nil once it is deleted.
+    package init(
+        records: ConfigMapRecords,
+        logger: Logger,
+        resource: @escaping @Sendable () -> Object?
+    ) {
+        self.resource = resource
+        self.records = records
+        self.logger = logger
+    }
+
+    package func current(at now: Duration) async -> DeclaredSpec? {
+        guard let object = resource(), !records.isSuperseded else { return nil }
+        do throws(OperatorError) {
+            try await records.checkIfDue()
+        } catch {
+            logger.warning("cannot check the cluster record", metadata: ["error": "\(error)"])
+        }
+        if records.isSuperseded { return nil }
+        await flushStatus()
+
+        let decoded = EtcdCluster.decode(served: object.tree)
+        if let cluster = decoded.resource {
+            records.publisher.observe(generation: object.generation)
+            var spec = declare(cluster)
+            spec.warnings = decoded.warnings.map { Self.describe($0) }
+            return spec
+        }
+        var rejection = decoded.errors.map { Self.describe($0) }.joined(separator: "; ")
+        do throws(OperatorError) {
+            if let record = try await records.load() {
+                records.publisher.observe(generation: object.generation)
+                var spec = declare(record.accepted)
+                spec.rejection = rejection
+                return spec
+            }
+        } catch {
+            rejection += "; \(error)"
+        }
+        await records.publisher.reject(generation: object.generation, because: rejection)
+        await flushStatus()
+        return nil
+    }
+
+    /// The status and an Event already show a refusal.
+    package func report(refusal: String?) async {}
+
+    private func declare(_ cluster: EtcdCluster) -> DeclaredSpec {
+        DeclaredSpec(cluster, source: "etcdcluster \(records.name)") {
+            (record: ClusterRecord) throws(SpecProblem) -> EtcdCluster in
+            cluster.succeeding(record.accepted)
+        }
+    }
+
+    private func flushStatus() async {
+        do throws(OperatorError) {
+            try await records.publisher.flush()
+        } catch {
+            logger.error("cannot write the status", metadata: ["error": "\(error)"])
+        }
+    }
+
+    private static func describe(_ problem: SpecProblem) -> String {
+        problem.path.isEmpty ? problem.message : "\(problem.path): \(problem.message)"
+    }
+}

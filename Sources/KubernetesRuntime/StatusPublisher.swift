@@ -1,0 +1,191 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Logging
+import Machine
+import Planning
+import Synchronization
+
+/// Writes an EtcdCluster's status subresource and its Events.
+final class StatusPublisher: Sendable {
+    private struct State {
+        var latest: ClusterStatus?
+        /// Shown instead of `latest` while the worker has no spec to reconcile.
+        var rejected: ClusterStatus?
+        /// The API server's generation of the spec that the worker last read.
+        var generation: Int64 = 0
+        var written = Object.null
+        var writtenAt = Duration.zero
+    }
+
+    /// Revisions, sizes and times change with every write to etcd, and are published this often.
+    private static let interval = Duration.seconds(10)
+
+    private let resource: Object
+    private let api: any APIServer
+    private let clocks: Clocks
+    private let logger: Logger
+    private let state: Mutex<State>
+
+    init(resource: Object, api: any APIServer, clocks: Clocks, logger: Logger) {
+        // A status that cannot be decoded is only a loss of history.
+        let stored = try? JSON.decode(ClusterStatus.self, from: resource["status"].json.utf8)
+        state = Mutex(State(latest: stored))
+        self.resource = resource
+        self.api = api
+        self.clocks = clocks
+        self.logger = logger
+    }
+
+    // MARK: - Status
+
+    /// The latest status, written or not.
+    var latest: ClusterStatus? { state.withLock { $0.latest } }
+
+    /// Later statuses describe this generation.
+    func observe(generation: Int64) {
+        state.withLock { state in
+            state.generation = generation
+            state.rejected = nil
+        }
+    }
+
+    /// Reports this generation as invalid, from the next `flush` until the next `observe`.
+    func reject(generation: Int64, because message: String) async {
+        let current = state.withLock { $0 }
+        if current.rejected != nil, current.generation == generation { return }
+        let now = clocks.wallNow()
+        var status = current.rejected ?? current.latest ?? ClusterStatus()
+        let reason = Reason.specRejected.rawValue
+        status.updated = now
+        status.plan = PlanStatus(reason: message, blockedBy: reason)
+        status.set(.ready, .false, reason: reason, message: message, at: now)
+        state.withLock { state in
+            state.generation = generation
+            state.rejected = status
+        }
+        await warn(.specRejected, message)
+    }
+
+    func publish(_ status: ClusterStatus) async throws(OperatorError) {
+        state.withLock { $0.latest = status }
+        try await write()
+    }
+
+    /// Publishes what the previous reconcile left unwritten: a throttled status, or a generation
+    /// that did not change the status.
+    func flush() async throws(OperatorError) {
+        // Before the first reconcile, the status is the previous operator's.
+        if state.withLock({ $0.generation }) > 0 { try await write() }
+    }
+
+    private func write() async throws(OperatorError) {
+        let current = state.withLock { $0 }
+        guard let latest = current.rejected ?? current.latest else { return }
+        let status = render(latest, generation: current.generation)
+        let now = clocks.monotonicNow()
+        if status == current.written { return }
+        let isMinor = Self.essentials(of: status) == Self.essentials(of: current.written)
+        if isMinor, now - current.writtenAt < Self.interval { return }
+        var object = Object.named(resource.name, in: resource.namespace)
+        // The UID keeps this status off a later EtcdCluster of the same name.
+        object["metadata", "uid"] = .string(resource.uid)
+        object["status"] = status
+        do throws(APIError) {
+            try await api.apply(.etcdClusters, object, status: true)
+        } catch {
+            // The write may have been applied, so the next one must not be skipped.
+            state.withLock { $0.written = .null }
+            throw OperatorError(.state, error.description)
+        }
+        state.withLock { state in
+            state.written = status
+            state.writtenAt = now
+        }
+    }
+
+    private func render(_ status: ClusterStatus, generation: Int64) -> Object {
+        var published = status
+        for index in published.members.indices { published.members[index].processID = nil }
+        var object = Object(FieldTree(encoding: published))
+        object["selector"] = .string("etcd-operator.dev/cluster=\(resource.name)")
+        object["observedGeneration"] = .integer(generation)
+        var conditions = object["conditions"].items
+        for index in conditions.indices {
+            conditions[index]["observedGeneration"] = .integer(generation)
+        }
+        object["conditions"] = .list(conditions)
+        return object
+    }
+
+    /// The status without the fields whose changes can wait.
+    private static func essentials(of status: Object) -> Object {
+        var result = status
+        var members = status["members"].items
+        for key in ["updated", "revision", "revisionTime", "dbSize"] {
+            result[key] = .null
+            for index in members.indices { members[index][key] = .null }
+        }
+        result["members"] = .list(members)
+        return result
+    }
+
+    // MARK: - Events
+
+    func warn(_ reason: Reason, _ message: String) async {
+        let event = Event(
+            time: clocks.wallNow(),
+            cluster: resource.clusterName,
+            type: .warning,
+            reason: reason.rawValue,
+            message: message
+        )
+        await publish(event)
+    }
+
+    /// Best effort: every event is also logged.
+    func publish(_ event: Event) async {
+        let level: Logger.Level = event.type == .warning ? .warning : .info
+        logger.log(level: level, "\(event.message)", metadata: ["reason": "\(event.reason)"])
+        let object = render(event)
+        do throws(APIError) {
+            if event.count > 1, try await countRepetition(object) { return }
+            try await api.create(.events, object)
+        } catch {
+            logger.warning("cannot record an event", metadata: ["error": "\(error)"])
+        }
+    }
+
+    /// Returns false if the Event has expired or was never created.
+    private func countRepetition(_ event: Object) async throws(APIError) -> Bool {
+        let patch: Object = ["count": event["count"], "lastTimestamp": event["lastTimestamp"]]
+        do throws(APIError) {
+            try await api.mergePatch(.events, namespace: event.namespace, name: event.name, patch)
+            return true
+        } catch {
+            if error.isNotFound { return false }
+            throw error
+        }
+    }
+
+    private func render(_ event: Event) -> Object {
+        let first = event.firstTime ?? event.time
+        // Repetitions get the same name. Only this process counts them, so its own seed will do.
+        var hasher = Hasher()
+        hasher.combine(first)
+        hasher.combine(event.reason)
+        hasher.combine(event.message)
+        let suffix = String(UInt(bitPattern: hasher.finalize()), radix: 16)
+        var object = Object.named("\(resource.name).\(suffix)", in: resource.namespace)
+        object["involvedObject"] = resource.clusterReference
+        object["involvedObject", "namespace"] = .string(resource.namespace)
+        object["source", "component"] = "etcd-operator"
+        object["type"] = .string(event.type.rawValue)
+        object["reason"] = .string(event.reason)
+        object["message"] = .string(event.message)
+        object["count"] = .integer(Int64(event.count))
+        object["firstTimestamp"] = .string(Timestamp(seconds: first.seconds).description)
+        object["lastTimestamp"] = .string(Timestamp(seconds: event.time.seconds).description)
+        return object
+    }
+}

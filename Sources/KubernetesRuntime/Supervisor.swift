@@ -1,0 +1,212 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Logging
+import Machine
+import MemberClient
+import NIOPosix
+import Planning
+import Synchronization
+
+/// Runs one worker for each EtcdCluster, and triggers it when the cluster's objects change.
+final class Supervisor: Sendable {
+    /// The caches of one watched namespace, or of all.
+    private struct Scope {
+        let clusters: Informer
+        let pods: Informer
+        let claims: Informer
+
+        var hasSynced: Bool { clusters.hasSynced && pods.hasSynced && claims.hasSynced }
+    }
+
+    private struct Running {
+        /// The EtcdCluster's UID.
+        let uid: String
+        let worker: ClusterWorker
+        let task: Task<Void, Never>
+        let finished: Latch
+    }
+
+    private static let clusterLabel = "etcd-operator.dev/cluster"
+
+    private let configuration: KubernetesOperator.Configuration
+    private let api: any APIServer
+    private let logger: Logger
+    private let scopes: [Scope]
+    private let nodes: Informer
+    private let fleet = Fleet()
+    private let changed = Bell()
+    private let workers = Mutex<[ClusterName: Running]>([:])
+
+    /// - Parameter api: For all requests but the informers'.
+    init(
+        _ configuration: KubernetesOperator.Configuration,
+        client: KubernetesClient,
+        api: any APIServer,
+        logger: Logger
+    ) {
+        func informer(_ resource: APIResource, _ namespace: String?, _ label: String?) -> Informer {
+            Informer(
+                client: client,
+                resource: resource,
+                namespace: namespace,
+                labelSelector: label,
+                logger: logger
+            )
+        }
+        var namespaces: [String?] = []
+        for namespace in Set(configuration.namespaces) { namespaces.append(namespace) }
+        if namespaces.isEmpty { namespaces.append(nil) }
+        scopes = namespaces.map { namespace in
+            Scope(
+                clusters: informer(.etcdClusters, namespace, nil),
+                pods: informer(.pods, namespace, Supervisor.clusterLabel),
+                claims: informer(.claims, namespace, Supervisor.clusterLabel)
+            )
+        }
+        nodes = informer(.nodes, nil, nil)
+        self.configuration = configuration
+        self.api = api
+        self.logger = logger
+    }
+
+    /// Returns once the task is canceled and every worker has stopped.
+    func run() async {
+        let onCluster: Informer.Handler = { old, new in self.clusterChanged(old, new) }
+        let onMember: Informer.Handler = { old, new in self.memberChanged(new ?? old) }
+        await withDiscardingTaskGroup { tasks in
+            tasks.addTask { await self.nodes.run { _, _ in } }
+            for scope in scopes {
+                tasks.addTask { await scope.clusters.run(onChange: onCluster) }
+                tasks.addTask { await scope.pods.run(onChange: onMember) }
+                tasks.addTask { await scope.claims.run(onChange: onMember) }
+            }
+            tasks.addTask { await self.supervise() }
+        }
+    }
+
+    private func supervise() async {
+        while !Task.isCancelled {
+            // A namespace that cannot be listed must not hold up the others.
+            let synced = scopes.filter { $0.hasSynced && nodes.hasSynced }
+            updateWorkers(in: synced)
+            for running in allWorkers.values where running.worker.isStuck {
+                Task { await running.worker.reportIfStuck() }
+            }
+            // An informer does not announce its first list if that is empty.
+            let delay: Duration = synced.count == scopes.count ? .seconds(10) : .milliseconds(250)
+            await changed.wait(atMost: delay)
+        }
+        let remaining = allWorkers.values
+        for running in remaining { running.task.cancel() }
+        for running in remaining { await running.task.value }
+    }
+
+    private var allWorkers: [ClusterName: Running] { workers.withLock { $0 } }
+
+    private func updateWorkers(in synced: [Scope]) {
+        var wanted: [ClusterName: (resource: Object, scope: Scope)] = [:]
+        for scope in synced {
+            for resource in scope.clusters.objects where !resource.isTerminating {
+                wanted[resource.clusterName] = (resource, scope)
+            }
+        }
+        for (name, running) in allWorkers {
+            if wanted[name]?.resource.uid != running.uid { running.task.cancel() }
+            // Until then the entry keeps a second worker off the same record.
+            if running.finished.isOpen { workers.withLock { $0[name] = nil } }
+        }
+        let existing = allWorkers
+        for (name, entry) in wanted where existing[name] == nil {
+            let worker = makeWorker(for: entry.resource, in: entry.scope)
+            let finished = Latch()
+            let task = Task {
+                await OwnThread.run { await worker.run() }
+                finished.open()
+                self.changed.ring()
+            }
+            let uid = entry.resource.uid
+            let running = Running(uid: uid, worker: worker, task: task, finished: finished)
+            workers.withLock { $0[name] = running }
+            // The first reconcile may have missed a change while the worker was not listed.
+            worker.trigger()
+        }
+    }
+
+    // MARK: - Triggers
+
+    private func clusterChanged(_ old: Object?, _ new: Object?) {
+        guard let old, let new, old.uid == new.uid, !new.isTerminating else {
+            return changed.ring()
+        }
+        // The worker's own status writes change neither.
+        if old.generation != new.generation || old.annotations != new.annotations {
+            trigger(new.clusterName)
+        }
+    }
+
+    private func memberChanged(_ object: Object?) {
+        guard let object, let cluster = object.labels[Supervisor.clusterLabel] else { return }
+        trigger(ClusterName(namespace: object.namespace, name: cluster))
+    }
+
+    private func trigger(_ name: ClusterName) {
+        allWorkers[name]?.worker.trigger()
+    }
+
+    // MARK: - Wiring
+
+    private func makeWorker(for resource: Object, in scope: Scope) -> ClusterWorker {
+        let name = resource.clusterName
+        let uid = resource.uid
+        var logger = self.logger
+        logger[metadataKey: "cluster"] = "\(name)"
+        let current: @Sendable () -> Object? = {
+            let object = scope.clusters.object(namespace: name.namespace, name: name.name)
+            guard let object, object.uid == uid, !object.isTerminating else { return nil }
+            return object
+        }
+        let context = ClusterContext(
+            name: name,
+            api: api,
+            owner: resource.asOwner,
+            memberImage: configuration.memberImage,
+            pullPolicy: configuration.pullPolicy,
+            pods: { scope.pods.objects.filter { $0.namespace == name.namespace } },
+            claims: { scope.claims.objects.filter { $0.namespace == name.namespace } },
+            node: { [nodes] node in nodes.object(namespace: nil, name: node) },
+            annotations: { current()?.annotations ?? [:] },
+            clocks: .machine,
+            logger: logger
+        )
+        let records = ConfigMapRecords(
+            resource: resource,
+            api: api,
+            clocks: .machine,
+            logger: logger
+        )
+        let runtime = PodRuntime(context: context, records: records)
+        let executor = Executor(
+            records: records,
+            runtime: runtime,
+            volumes: runtime,
+            members: EtcdMembers(group: MultiThreadedEventLoopGroup.singleton),
+            programs: ImageStore(image: configuration.memberImage),
+            clocks: .machine,
+            logger: logger
+        )
+        // The status and Events have everything that this stream would carry.
+        let progress = AsyncStream.makeStream(of: Progress.self).continuation
+        progress.finish()
+        return ClusterWorker(
+            specs: ResourceSpecs(records: records, logger: logger, resource: current),
+            executor: executor,
+            backups: nil,
+            backupWork: nil,
+            fleet: fleet,
+            planner: Planning.plan,
+            progress: progress,
+            background: { body in _ = Task { await OwnThread.run(body) } }
+        )
+    }
+}

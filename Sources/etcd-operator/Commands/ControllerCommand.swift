@@ -1,0 +1,118 @@
+import ArgumentParser
+import ClusterAPI
+import KubernetesAPI
+import KubernetesRuntime
+import Logging
+import Machine
+import MutualTLS
+
+struct ControllerCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "controller",
+        abstract: "Run the operator in a Kubernetes Pod.",
+        discussion: """
+            The Helm chart runs this command. It uses the Pod's service account, and needs \
+            POD_NAME and POD_NAMESPACE in the environment. Replicas share a Lease in that \
+            namespace, and only its holder reconciles. Every replica serves /healthz and /readyz \
+            on port 8081.
+
+            EXAMPLES
+              # Manage the EtcdClusters of one namespace
+              etcd-operator controller --member-image etcd-operator:dev --watch-namespace shop
+            """
+    )
+
+    @Option(help: ArgumentHelp("The image for the members of new clusters.", valueName: "image"))
+    var memberImage: String
+
+    @Option(help: ArgumentHelp("Always, IfNotPresent or Never.", valueName: "policy"))
+    var memberImagePullPolicy: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "A namespace to manage. Can be repeated. Default: all namespaces.",
+            valueName: "namespace"
+        )
+    )
+    var watchNamespace: [String] = []
+
+    @Option(help: ArgumentHelp("The name of the Lease.", valueName: "name"))
+    var leaseName = "etcd-operator"
+
+    @Flag(help: "Write debug logs of each step to standard error.")
+    var verbose = false
+
+    func validate() throws {
+        if memberImage.isEmpty { throw ValidationError("--member-image must not be empty") }
+        if leaseName.isEmpty { throw ValidationError("--lease-name must not be empty") }
+        if let policy = memberImagePullPolicy,
+            !["Always", "IfNotPresent", "Never"].contains(policy)
+        {
+            throw ValidationError(
+                "--member-image-pull-policy must be Always, IfNotPresent or Never"
+            )
+        }
+        for namespace in watchNamespace where !TextRule.label(maxLength: 63).accepts(namespace) {
+            throw ValidationError("--watch-namespace \"\(namespace)\" is not a namespace name")
+        }
+    }
+
+    func run() async throws {
+        let logger = makeLogger()
+        var variables: [String: String] = [:]
+        for name in ["KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT"] {
+            variables[name] = environment(name)
+        }
+        let client = KubernetesClient(try .inCluster(environment: variables))
+        let election = LeaderElection(
+            server: client,
+            namespace: try required("POD_NAMESPACE"),
+            name: leaseName,
+            identity: try required("POD_NAME"),
+            logger: logger
+        )
+        var settings = KubernetesOperator.Configuration(memberImage: memberImage)
+        settings.pullPolicy = memberImagePullPolicy
+        settings.namespaces = watchNamespace
+        let controller = KubernetesOperator(
+            settings,
+            client: client,
+            election: election,
+            logger: logger
+        )
+
+        raiseFileLimit()
+        let interruption = Interruption()
+        let alive: @Sendable () -> Bool = { true }
+        let probes = try ProbeServer(
+            port: 8081,
+            onError: { problem in logger.warning("\(problem)") },
+            checks: ["/healthz": alive, "/readyz": alive]
+        )
+        defer { probes.stop() }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await controller.run() }
+            group.addTask { await interruption.first() }
+            try await group.next()
+            group.cancelAll()
+            try await group.waitForAll()
+        }
+    }
+
+    private func required(_ variable: String) throws -> String {
+        if let value = environment(variable), !value.isEmpty { return value }
+        throw CommandFailure(
+            .failed,
+            "\(variable) is not set",
+            remedy: "set it from the Pod's metadata, as the Helm chart does"
+        )
+    }
+
+    private func makeLogger() -> Logger {
+        var logger = Logger(label: "etcd-operator") {
+            StreamLogHandler(label: $0, stream: LogStream())
+        }
+        logger.logLevel = verbose ? .debug : .info
+        return logger
+    }
+}

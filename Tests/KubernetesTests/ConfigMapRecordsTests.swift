@@ -1,0 +1,231 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import Logging
+import Planning
+import Synchronization
+import Testing
+
+/// Stores objects by kind and name, with resource versions, and has a clock that tests advance.
+private final class RecordServer: APIServer {
+    struct State {
+        var objects: [String: Object] = [:]
+        var version = 0
+        var losesNextResponse = false
+        var now = Duration.zero
+    }
+
+    let state = Mutex(State())
+
+    var record: Object { object("configmaps/orders-record") }
+    var status: Object { object("etcdclusters/orders")["status"] }
+    var events: [Object] {
+        let all = state.withLock { $0.objects }
+        return all.values.filter { $0["kind"].stringValue == "Event" }
+    }
+
+    func object(_ key: String) -> Object { state.withLock { $0.objects[key] ?? Object.null } }
+    func advance(_ seconds: Int) { state.withLock { $0.now += Duration.seconds(seconds) } }
+    func loseNextResponse() { state.withLock { $0.losesNextResponse = true } }
+    func deleteRecord() { state.withLock { $0.objects["configmaps/orders-record"] = nil } }
+
+    func send(_ request: APIRequest) async throws(APIError) -> Object {
+        let result = state.withLock { RecordServer.handle(request, &$0) }
+        return try result.get()
+    }
+
+    private static func handle(
+        _ request: APIRequest,
+        _ state: inout State
+    ) -> Result<Object, APIError> {
+        let key = "\(request.resource.plural)/\(request.name)"
+        let conflict = APIError(status: 409, message: "conflict")
+        var new = request.body
+        if let old = state.objects[key] {
+            if request.verb == .get { return .success(old) }
+            if request.verb == .create { return .failure(conflict) }
+            let isStale = new.resourceVersion != old.resourceVersion
+            if request.verb == .update, isStale { return .failure(conflict) }
+            if request.verb == .mergePatch {
+                new = old
+                for (name, value) in request.body.fields { new[name] = value }
+            }
+        } else if request.verb != .create, request.verb != .apply {
+            return .failure(APIError(status: 404, reason: "NotFound", message: "not found"))
+        }
+        state.version += 1
+        new["metadata", "resourceVersion"] = .string(String(state.version))
+        state.objects[key] = new
+        guard state.losesNextResponse else { return .success(new) }
+        state.losesNextResponse = false
+        return .failure(APIError(status: 0, message: "timed out"))
+    }
+}
+
+@Suite struct ConfigMapRecordsTests {
+    private let server = RecordServer()
+    private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+
+    private func resource(generation: Int64 = 1, replicas: Int64 = 3) -> Object {
+        var object: Object = ["metadata": ["name": "orders", "namespace": "shop", "uid": "u1"]]
+        object["metadata", "generation"] = .integer(generation)
+        object["spec", "replicas"] = .integer(replicas)
+        return object
+    }
+
+    /// The records of a newly started operator.
+    private func makeRecords(status: Object = .null) -> ConfigMapRecords {
+        let server = server
+        let clocks = Clocks(
+            monotonicNow: { server.state.withLock { $0.now } },
+            wallNow: { Timestamp(seconds: 1000) }
+        )
+        var object = resource()
+        object["status"] = status
+        return ConfigMapRecords(resource: object, api: server, clocks: clocks, logger: logger)
+    }
+
+    private func record(source: String) -> ClusterRecord {
+        ClusterRecord(
+            cluster: EtcdCluster(metadata: Metadata(name: "orders", namespace: "shop")),
+            uid: "abc",
+            token: "orders-abc",
+            slots: [ClusterRecord.Slot(member: "orders-0", domain: "orders-peers.shop.svc")],
+            source: source
+        )
+    }
+
+    /// Does what a worker does first in a reconcile.
+    @discardableResult
+    private func readSpec(_ object: Object, _ records: ConfigMapRecords) async -> DeclaredSpec? {
+        let specs = ResourceSpecs(records: records, logger: logger, resource: { object })
+        return await specs.current(at: .zero)
+    }
+
+    @Test func `a new operator raises the epoch, and the old one stops for good`() async throws {
+        let old = makeRecords()
+        try await old.save(record(source: "first"))
+        try await old.saveNodes(["orders-0": "node-1"])
+        let new = makeRecords()
+        let loaded = try await new.load()
+        #expect(loaded?.source == "first")
+        #expect(old.epoch == 1)
+        #expect(new.epoch == 2)
+        #expect(new.nodes == ["orders-0": "node-1"])
+
+        let stored = server.record
+        await #expect(throws: OperatorError.self) { try await old.save(record(source: "late")) }
+        #expect(server.record == stored)
+        let spec = await readSpec(resource(), old)
+        #expect(spec == nil)
+        server.deleteRecord()
+        await #expect(throws: OperatorError.self) { try await old.save(record(source: "late")) }
+        #expect(server.record.isNull)
+    }
+
+    @Test func `a first save never replaces a record`() async throws {
+        try await makeRecords().save(record(source: "first"))
+        let stored = server.record
+        let other = makeRecords()
+        await #expect(throws: OperatorError.self) { try await other.save(record(source: "other")) }
+        #expect(server.record == stored)
+    }
+
+    @Test func `a save survives a lost response, and a takeover starts over`() async throws {
+        let old = makeRecords()
+        try await old.save(record(source: "first"))
+        server.loseNextResponse()
+        try await old.save(record(source: "second"))
+
+        let new = makeRecords()
+        server.loseNextResponse()
+        await #expect(throws: OperatorError.self) { _ = try await new.load() }
+        #expect(new.epoch == 0)
+        let loaded = try await new.load()
+        #expect(loaded?.source == "second")
+        #expect(new.epoch == 3)
+    }
+
+    @Test func `a deleted record is recreated from memory, or else blocks a bootstrap`()
+        async throws
+    {
+        let records = makeRecords()
+        await readSpec(resource(), records)
+        try await records.save(record(source: "first"))
+        try await records.saveStatus(ClusterStatus(clusterID: "c1"), creating: true)
+        let data = server.record["data"]
+        server.deleteRecord()
+        let next = makeRecords(status: server.status)
+        await #expect(throws: OperatorError.self) { _ = try await next.load() }
+        server.advance(30)
+        await readSpec(resource(), records)
+        #expect(server.record["data"] == data)
+    }
+
+    @Test func `the status has the generation that the worker last read`() async throws {
+        let records = makeRecords()
+        var status = ClusterStatus(observedGeneration: 1)
+        status.set(.ready, .true, reason: "Ready", message: "", at: Timestamp(seconds: 1))
+        await readSpec(resource(generation: 7), records)
+        try await records.saveStatus(status, creating: true)
+        await readSpec(resource(generation: 8), records)
+        #expect(server.status["observedGeneration"].intValue == 7)
+        // That reconcile left the status unchanged, so the worker saved nothing.
+        await readSpec(resource(generation: 8), records)
+        #expect(server.status["observedGeneration"].intValue == 8)
+        let ready = server.object("etcdclusters/orders").condition("Ready")
+        #expect(ready["observedGeneration"].intValue == 8)
+    }
+
+    @Test func `a change of only the revision is written late`() async throws {
+        let records = makeRecords()
+        await readSpec(resource(), records)
+        try await records.saveStatus(ClusterStatus(revision: 1), creating: true)
+        try await records.saveStatus(ClusterStatus(revision: 2), creating: true)
+        #expect(server.status["revision"].intValue == 1)
+        server.advance(10)
+        await readSpec(resource(), records)
+        #expect(server.status["revision"].intValue == 2)
+        try await records.saveStatus(ClusterStatus(leader: "orders-0", revision: 3), creating: true)
+        #expect(server.status["revision"].intValue == 3)
+    }
+
+    @Test func `an invalid spec is reported once, and a recorded spec stays in effect`()
+        async throws
+    {
+        let records = makeRecords()
+        let invalid = resource(replicas: -1)
+        await readSpec(invalid, records)
+        let none = await readSpec(invalid, records)
+        #expect(none == nil)
+        let ready = server.object("etcdclusters/orders").condition("Ready")
+        #expect(ready["reason"].stringValue == "SpecRejected")
+        #expect(server.events.count == 1)
+
+        let known = record(source: "first")
+        try await records.save(known)
+        let kept = await readSpec(invalid, records)
+        #expect(kept?.cluster == known.accepted)
+        #expect(kept?.rejection?.hasPrefix("spec.replicas") == true)
+    }
+
+    @Test func `a repeated event is counted`() async throws {
+        let records = makeRecords()
+        let time = Timestamp(seconds: 1)
+        let first = ClusterAPI.Event(
+            time: time,
+            cluster: nil,
+            type: .normal,
+            reason: "Test",
+            message: "text"
+        )
+        var second = first
+        second.time = Timestamp(seconds: 2)
+        second.follow(first)
+        try await records.appendEvent(first)
+        try await records.appendEvent(second)
+        #expect(server.events.count == 1)
+        #expect(server.events.first?["count"].intValue == 2)
+    }
+}
