@@ -170,7 +170,7 @@ package final class ConfigMapRecords: Records {
     /// Creates the ConfigMap if `new` has no resource version.
     private func write(_ new: Contents) async throws(APIError) {
         var object = Object.configMap(objectName, of: name)
-        object["metadata", "labels", "etcd-operator.dev/uid"] = .string(new.record.uid)
+        object["metadata", "labels", MetadataKey.uid] = .string(new.record.uid)
         let text = String(decoding: StateFile.encode(new.record), as: UTF8.self)
         object["data", "cluster.json"] = .string(text)
         object["data", "epoch"] = .string(String(new.epoch))

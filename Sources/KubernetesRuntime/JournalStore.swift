@@ -38,7 +38,7 @@ final class JournalStore: Sendable {
         } catch {
             throw OperatorError(.state, error.description)
         }
-        let label = "etcd-operator.dev/cluster"
+        let label = MetadataKey.cluster
         if let stored, stored.labels[label] != template.labels[label] {
             throw OperatorError(
                 .foreign,

@@ -34,7 +34,7 @@ extension Object {
         object["metadata", "labels"] = [
             "app.kubernetes.io/name": "etcd",
             "app.kubernetes.io/managed-by": "etcd-operator",
-            "etcd-operator.dev/cluster": .string(cluster.name),
+            MetadataKey.cluster: .string(cluster.name),
         ]
         return object
     }

@@ -108,7 +108,7 @@ final class StatusPublisher: Sendable {
         var published = status
         for index in published.members.indices { published.members[index].processID = nil }
         var object = Object(FieldTree(encoding: published))
-        object["selector"] = .string("etcd-operator.dev/cluster=\(resource.name)")
+        object["selector"] = .string("\(MetadataKey.cluster)=\(resource.name)")
         object["observedGeneration"] = .integer(generation)
         var conditions = object["conditions"].items
         for index in conditions.indices {

@@ -27,8 +27,6 @@ final class Supervisor: Sendable {
         let finished: Latch
     }
 
-    private static let clusterLabel = "etcd-operator.dev/cluster"
-
     private let configuration: KubernetesOperator.Configuration
     private let api: any APIServer
     private let logger: Logger
@@ -60,8 +58,8 @@ final class Supervisor: Sendable {
         scopes = namespaces.map { namespace in
             Scope(
                 clusters: informer(.etcdClusters, namespace, nil),
-                pods: informer(.pods, namespace, Supervisor.clusterLabel),
-                claims: informer(.claims, namespace, Supervisor.clusterLabel)
+                pods: informer(.pods, namespace, MetadataKey.cluster),
+                claims: informer(.claims, namespace, MetadataKey.cluster)
             )
         }
         nodes = informer(.nodes, nil, nil)
@@ -146,7 +144,7 @@ final class Supervisor: Sendable {
     }
 
     private func memberChanged(_ object: Object?) {
-        guard let object, let cluster = object.labels[Supervisor.clusterLabel] else { return }
+        guard let object, let cluster = object.labels[MetadataKey.cluster] else { return }
         trigger(ClusterName(namespace: object.namespace, name: cluster))
     }
 
