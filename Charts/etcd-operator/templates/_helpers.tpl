@@ -1,0 +1,29 @@
+{{- define "etcd-operator.name" -}}
+{{- if contains .Chart.Name .Release.Name -}}
+{{ .Release.Name }}
+{{- else -}}
+{{ printf "%s-%s" .Release.Name .Chart.Name | trunc 63 | trimSuffix "-" }}
+{{- end -}}
+{{- end }}
+
+{{/* For objects outside the release's namespace, where equally named releases would collide. */}}
+{{- define "etcd-operator.globalName" -}}
+{{ .Release.Namespace }}-{{ include "etcd-operator.name" . }}
+{{- end }}
+
+{{- define "etcd-operator.labels" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "etcd-operator.image" -}}
+{{- $message := "image.repository is required: build Manifests/Dockerfile, push the image, and pass --set image.repository=REPOSITORY" -}}
+{{ required $message .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
+{{- define "etcd-operator.subjects" -}}
+subjects:
+  - kind: ServiceAccount
+    name: {{ include "etcd-operator.name" . }}
+    namespace: {{ .Release.Namespace | quote }}
+{{- end }}
