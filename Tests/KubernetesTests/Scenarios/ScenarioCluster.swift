@@ -1,0 +1,150 @@
+import Foundation
+import TestKit
+import Testing
+
+/// The quickstart sample in a namespace of its own, under a writer.
+struct ScenarioCluster: Sendable {
+    static let object = "etcdcluster/quickstart"
+    static let selector = "etcd-operator.dev/cluster=quickstart"
+
+    let namespace: ScenarioNamespace
+    private let writer: ScenarioWriter
+
+    private init(name: String) {
+        namespace = ScenarioNamespace(name: name)
+        writer = ScenarioWriter(endpoint: "http://quickstart.\(name).svc:2379")
+    }
+
+    /// Installs the operator, starts the cluster, runs `body`, and deletes the namespace.
+    static func run(_ name: String, _ body: (ScenarioCluster) async throws -> Void) async throws {
+        let start = ContinuousClock.now
+        let image = try #require(environment("E2E_IMAGE"))
+        try await ScenarioOperator.install(image: image)
+        report("install the chart", since: start)
+
+        let cluster = ScenarioCluster(name: "e2e-\(name)-\(Int.random(in: 10_000...99_999))")
+        let namespace = cluster.namespace
+        try await namespace.create()
+        let writer = cluster.writer
+        let writing = Task { await writer.run() }
+        do {
+            try await cluster.step("bootstrap") {
+                try await cluster.applySample()
+                try await cluster.waitUntilReady()
+            }
+            try await body(cluster)
+            report("scenario passed: \(name), \(writer.count) writes kept", since: start)
+        } catch {
+            await cluster.printDiagnostics()
+            Issue.record(error)
+        }
+        writing.cancel()
+        await writing.value
+        try await namespace.kubectl("delete", "namespace", namespace.name, "--wait=false")
+    }
+
+    /// Prints how long `body` took, then checks that writes succeed and none was lost.
+    func step(_ name: String, _ body: () async throws -> Void) async throws {
+        let start = ContinuousClock.now
+        do {
+            try await body()
+            Self.report(name, since: start)
+            try await writer.verify()
+        } catch {
+            throw ScenarioFailure("\(name): \(error)")
+        }
+    }
+
+    func applySample() async throws {
+        let sample = "\(repositoryRoot())/Manifests/samples/quickstart.yaml"
+        try await namespace.kubectl("apply", "-f", sample)
+    }
+
+    /// Merges JSON into the spec, and waits until the operator has read it.
+    func patch(_ spec: String) async throws {
+        try await namespace.kubectl("patch", Self.object, "--type=merge", "-p={\"spec\":\(spec)}")
+        let generation = try await get("{.metadata.generation}")
+        try await pollKubernetes("the operator reads generation \(generation)") {
+            try await get("{.status.observedGeneration}") == generation
+        }
+    }
+
+    func scale(to replicas: Int) async throws {
+        try await namespace.kubectl("scale", Self.object, "--replicas=\(replicas)")
+    }
+
+    func get(_ template: String) async throws -> String {
+        try await namespace.get(Self.object, template)
+    }
+
+    func pods() async throws -> [ScenarioPod] {
+        try await namespace.pods(Self.selector)
+    }
+
+    /// The Pods of the members that do not lead.
+    func followers() async throws -> [ScenarioPod] {
+        let leader = try await get("{.status.leader}")
+        return try await pods().filter { $0.name != leader }
+    }
+
+    /// Deletes the members' PVCs, and their Pods, which would keep the PVCs from being removed.
+    func destroyVolumes(of pods: [ScenarioPod]) async throws {
+        let names = pods.map { $0.name }.joined(separator: ",")
+        let selector = "etcd-operator.dev/member in (\(names))"
+        try await namespace.kubectl("delete", "pvc,pods", "-l", selector, "--wait=false")
+    }
+
+    /// Waits until the current spec is Ready and each member has a ready Pod on its own node.
+    /// The status lags behind a disruption, so name the Pods that must have been replaced in `old`.
+    func waitUntilReady(members count: Int = 3, without old: [ScenarioPod] = []) async throws {
+        let template = """
+            {.metadata.generation},{.status.observedGeneration},\
+            {.status.conditions[?(@.type=="Ready")].status},{.status.members[*].name}
+            """
+        let oldUIDs = Set(old.map { $0.uid })
+        try await pollKubernetes("the cluster is Ready with \(count) members") {
+            let status = try await get(template).components(separatedBy: ",")
+            guard status.count == 4, status[0] == status[1], status[2] == "True" else {
+                return false
+            }
+            let members = status[3].components(separatedBy: " ")
+            var nodes: Set<String> = []
+            for pod in try await pods() where pod.isReady && members.contains(pod.name) {
+                if !oldUIDs.contains(pod.uid) { nodes.insert(pod.node) }
+            }
+            return members.count == count && nodes.count == count
+        }
+    }
+
+    func waitUntilPodsAreGone() async throws {
+        try await pollKubernetes("all member Pods are gone") { try await pods().isEmpty }
+    }
+
+    private func printDiagnostics() async {
+        let commands: [[String]] = [
+            ["get", "etcdclusters", "-o", "jsonpath-as-json={.items[*].status}"],
+            ["get", "pods,pvc,pdb", "-o", "wide"],
+            ["get", "events", "--sort-by=.lastTimestamp"],
+            ["logs", "-l", Self.selector, "--prefix", "--tail=30", "--ignore-errors"],
+        ]
+        for command in commands {
+            Self.log("== kubectl \(command.joined(separator: " "))")
+            let arguments = ["--namespace=\(namespace.name)", "--request-timeout=10s"] + command
+            do {
+                Self.log(try await ScenarioNamespace.run("kubectl", arguments))
+            } catch {
+                Self.log("\(error)")
+            }
+        }
+    }
+
+    private static func report(_ what: String, since start: ContinuousClock.Instant) {
+        let tenths = Int((ContinuousClock.now - start) / Duration.milliseconds(100))
+        log("kubernetes: \(what): \(tenths / 10).\(tenths % 10) s")
+    }
+
+    /// Unbuffered, so that a run that is killed still shows how far it got.
+    private static func log(_ line: String) {
+        FileHandle.standardError.write(Data("\(line)\n".utf8))
+    }
+}

@@ -1,0 +1,101 @@
+import Foundation
+import TestKit
+
+struct ScenarioFailure: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ description: String) {
+        self.description = description
+    }
+}
+
+/// A namespace of the Kubernetes cluster that `KUBECONFIG` names, driven through kubectl.
+struct ScenarioNamespace: Sendable {
+    let name: String
+
+    /// Runs a program by path or from `PATH` and returns its output. Throws if it fails.
+    @discardableResult
+    static func run(_ program: String, _ arguments: [String]) async throws -> String {
+        guard let path = program.contains("/") ? executable(program) : installed(program) else {
+            throw ScenarioFailure("\(program) is not installed")
+        }
+        let outcome = try await Program.run(path, arguments, within: .seconds(180))
+        guard outcome.status == 0 else {
+            let command = arguments.joined(separator: " ")
+            throw ScenarioFailure("\(program) \(command) failed: \(outcome.errors)")
+        }
+        return outcome.output
+    }
+
+    /// Creates the namespace, if necessary, with restricted Pod Security enforced.
+    func create() async throws {
+        try await apply(
+            """
+            apiVersion: v1
+            kind: Namespace
+            metadata:
+              name: \(name)
+              labels: {pod-security.kubernetes.io/enforce: restricted}
+            """
+        )
+    }
+
+    @discardableResult
+    func kubectl(_ arguments: String...) async throws -> String {
+        try await Self.run("kubectl", ["--namespace=\(name)"] + arguments)
+    }
+
+    func apply(_ manifest: String) async throws {
+        let directory = try TemporaryDirectory("etcd-operator-manifest")
+        defer { directory.remove() }
+        let path = "\(directory.path)/manifest.yaml"
+        try Data(manifest.utf8).write(to: URL(fileURLWithPath: path))
+        try await kubectl("apply", "-f", path)
+    }
+
+    /// Evaluates a JSONPath template on an object. Missing fields yield nothing.
+    func get(_ object: String, _ template: String) async throws -> String {
+        try await kubectl("get", object, "-o", "jsonpath=\(template)")
+    }
+
+    /// The Pods that match a label selector, terminating ones included.
+    func pods(_ selector: String) async throws -> [ScenarioPod] {
+        let template = "jsonpath=\(ScenarioPod.template)"
+        let output = try await kubectl("get", "pods", "-l", selector, "-o", template)
+        return try output.split(separator: "\n").map { try ScenarioPod(line: $0) }
+    }
+}
+
+/// The fields of a Pod that scenarios check.
+struct ScenarioPod: Equatable, Sendable {
+    let name: String
+    let uid: String
+    let node: String
+    let containerID: String
+    let isReady: Bool
+
+    static let template = """
+        {range .items[*]}{.metadata.name},{.metadata.uid},{.spec.nodeName},\
+        {.status.containerStatuses[*].containerID},\
+        {.status.conditions[?(@.type=="Ready")].status},{.metadata.deletionTimestamp}{"\\n"}{end}
+        """
+
+    init(line: Substring) throws {
+        let fields = line.split(separator: ",", omittingEmptySubsequences: false)
+        guard fields.count == 6 else { throw ScenarioFailure("cannot parse the Pod \(line)") }
+        name = String(fields[0])
+        uid = String(fields[1])
+        node = String(fields[2])
+        containerID = String(fields[3].split(separator: "/").last ?? "")
+        isReady = fields[4] == "True" && fields[5].isEmpty
+    }
+}
+
+/// Polls less often than `eventually`: each kubectl call takes CPU time from the cluster.
+func pollKubernetes(_ what: String, _ condition: () async throws -> Bool) async throws {
+    try await eventually(what, within: .seconds(120)) {
+        if try await condition() { return true }
+        try await Task.sleep(for: .milliseconds(400))
+        return false
+    }
+}

@@ -1,0 +1,76 @@
+import EtcdClient
+import EtcdProto
+import Foundation
+import NIOCore
+import NIOPosix
+import SwiftProtobuf
+import Synchronization
+import TestKit
+
+/// Writes numbered keys through a cluster's Service and remembers which were acknowledged.
+final class ScenarioWriter: Sendable {
+    private let endpoint: String
+    private let acknowledged = Mutex<[String]>([])
+
+    init(endpoint: String) {
+        self.endpoint = endpoint
+    }
+
+    var count: Int { acknowledged.withLock { $0.count } }
+
+    /// Writes about 20 keys per second until the task is canceled.
+    func run() async {
+        var client = connect()
+        var number = 0
+        while !Task.isCancelled {
+            number += 1
+            let key = "key-\(number)"
+            var request = PutRequest()
+            request.key = Data(key.utf8)
+            request.value = request.key
+            do {
+                _ = try await client.put(request, timeout: .seconds(2))
+                acknowledged.withLock { $0.append(key) }
+            } catch {
+                // A connection to a dead node stays open, so let the Service choose again.
+                discard(client)
+                client = connect()
+            }
+            try? await Task.sleep(for: .milliseconds(50))
+        }
+        discard(client)
+    }
+
+    /// Waits until another write is acknowledged, then throws if any acknowledged write is missing.
+    func verify() async throws {
+        let before = count
+        try await eventually("a write is acknowledged", within: .seconds(60)) { count > before }
+        let expected = acknowledged.withLock { $0 }
+        var request = RangeRequest()
+        request.key = Data([0])
+        request.rangeEnd = Data([0])
+        var found: Set<String> = []
+        try await eventually("the keys can be read", within: .seconds(60)) {
+            let client = connect()
+            defer { discard(client) }
+            guard let response = try? await client.range(request) else { return false }
+            for pair in response.kvs where pair.value == pair.key {
+                found.insert(String(decoding: pair.key, as: UTF8.self))
+            }
+            return true
+        }
+        let lost = expected.filter { !found.contains($0) }
+        if let first = lost.first {
+            throw ScenarioFailure("\(lost.count) acknowledged writes are lost, first \(first)")
+        }
+    }
+
+    private func connect() -> EtcdClient {
+        EtcdClient(endpoint: endpoint, group: MultiThreadedEventLoopGroup.singleton)
+    }
+
+    /// Closes in the background, because the other end may never respond.
+    private func discard(_ client: EtcdClient) {
+        Task { await client.close() }
+    }
+}
