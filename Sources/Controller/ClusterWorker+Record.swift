@@ -146,6 +146,8 @@ extension ClusterWorker {
                 try await executor.volumes.markDamaged(member, because: reason)
             } catch {
                 logger.warning("cannot mark a member as damaged", metadata: ["error": "\(error)"])
+                // A recovery cannot select its survivor until the mark is written.
+                if known.recovery != nil { reporter.noteError(error) }
                 continue
             }
             observer[member].unmarkedDamage = nil

@@ -210,7 +210,10 @@ package actor ClusterWorker {
         } catch {
             // The plan assumes facts that a crash would lose, so it must not run.
             seen.record = .unusable(error.description)
-            return planner(seen)
+            var refusal = planner(seen)
+            // A backup does not depend on them, and matters most when the disk is failing.
+            refusal.jobs = plan.jobs
+            return refusal
         }
     }
 
