@@ -71,7 +71,7 @@ package struct ClusterObjects: Sendable {
         let voters = record.voters.count
         var selector = incarnationLabels
         selector[MetadataKey.voter] = "true"
-        let minAvailable: Int = max(voters / 2 + 1, voters - 1)
+        let minAvailable: Int = max(VoterSet.quorum(of: voters), voters - 1)
         var budget = ownedObject(record.name)
         budget["spec", "minAvailable"] = .integer(Int64(minAvailable))
         budget["spec", "selector", "matchLabels"] = .strings(selector)

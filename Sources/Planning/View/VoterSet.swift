@@ -16,7 +16,11 @@ package struct VoterSet: Hashable, Sendable {
         self.init(seen.confirmedList, seen)
     }
 
-    package static func isMajority(_ count: Int, of total: Int) -> Bool { count > total / 2 }
+    package static func quorum(of total: Int) -> Int { total / 2 + 1 }
+
+    package static func isMajority(_ count: Int, of total: Int) -> Bool {
+        count >= quorum(of: total)
+    }
 
     /// Whether this many voters keep a quorum when one of them is down.
     static func toleratesFailure(_ count: Int) -> Bool { isMajority(count - 1, of: count) }
