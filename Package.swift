@@ -119,7 +119,9 @@ let package = Package(
         ),
         .target(
             name: "MemberClient",
-            dependencies: ["Controller", "Planning", "EtcdClient", "EtcdProto", nioCore, nioPosix]
+            dependencies: [
+                "Controller", "Planning", "EtcdClient", "EtcdProto", "GRPC", nioCore, nioPosix,
+            ]
         ),
         .target(
             name: "Machine",
@@ -175,6 +177,13 @@ let package = Package(
             name: "Simulator",
             dependencies: ["SimulationKit", "StoreSimulator", "OperatorSimulator", "Chance"]
         ),
+        .target(
+            name: "KubernetesRuntime",
+            dependencies: [
+                "Agent", "ClusterAPI", "Controller", "Hex", "KubernetesAPI", "Machine",
+                "MemberClient", "PKI", "Planning", crypto, logging, nioPosix,
+            ]
+        ),
 
         // Level 4: programs.
         .executableTarget(name: "etcd-member", dependencies: ["Server", "MemberCommands"]),
@@ -182,7 +191,8 @@ let package = Package(
             name: "etcd-operator",
             dependencies: [
                 "Operator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning", "YAML",
-                "Storage", "Backup", arguments, logging,
+                "Storage", "Backup", "Agent", "KubernetesAPI", "KubernetesRuntime", "MutualTLS",
+                arguments, logging,
             ]
         ),
         .executableTarget(
@@ -265,8 +275,10 @@ let package = Package(
         .testTarget(
             name: "KubernetesTests",
             dependencies: [
-                "KubernetesAPI", "HTTPClient", "ClusterAPI", "TestKit", logging, nioCore, nioPosix,
-                nioHTTP1,
+                "KubernetesAPI", "HTTPClient", "ClusterAPI", "TestKit", "Agent", "Controller",
+                "EtcdClient", "EtcdProto", "KubernetesRuntime", "Machine", "MutualTLS", "PKI",
+                "Planning", "Storage", "StorageDoubles", logging, nioCore, nioPosix, nioHTTP1,
+                protobuf,
             ]
         ),
         .testTarget(

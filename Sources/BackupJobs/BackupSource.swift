@@ -33,7 +33,7 @@ struct BackupSource: Sendable {
             look.probe.isServing && look.probe.clusterID == record.clusterID
                 && !alarms.contains(voter.id ?? "")
         }
-        guard alarms.isEmpty || serving.count > record.voters.count / 2 else {
+        guard alarms.isEmpty || VoterSet.isMajority(serving.count, of: record.voters.count) else {
             throw OperatorError(
                 .refused,
                 "cannot take a snapshot: a CORRUPT alarm is active, and no majority of voters is "

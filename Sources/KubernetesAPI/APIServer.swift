@@ -116,6 +116,8 @@ extension APIServer {
         request.body["apiVersion"] = .string(resource.apiVersion)
         request.body["kind"] = .string(resource.kind)
         request.isStatus = status
+        // Otherwise a misspelled field in `spec.pod` would be dropped silently.
+        if verb == .create { request.query["fieldValidation"] = "Strict" }
         return try await send(request)
     }
 }

@@ -98,6 +98,7 @@ import Testing
             endpoints: ["e"],
             plan: PlanStatus(next: "n", reason: "r", waitingFor: "w", blockedBy: "b")
         )
+        status.plan?.jobs = ["j"]
         status.set(.ready, .true, reason: "R", message: "m", at: noon)
         status.members = [
             MemberStatus(

@@ -130,6 +130,24 @@ spec:
                       maxLength: 4095
                     x-kubernetes-list-type: set
                     description: Directories on separate disks to spread the members across, so that a disk failure affects as few members as possible. They must already exist; prefer a subdirectory of a mount point to the mount point itself. Defaults to the state directory. Members that share a disk have no disk redundancy.
+                  size:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    x-kubernetes-int-or-string: true
+                    minimum: 67108864
+                    maximum: 70368744177664
+                    pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
+                    maxLength: 32
+                    description: Size of each member's PersistentVolumeClaim. Defaults to four times the quota, and at least 1Gi. Existing volumes are not resized. Kubernetes only.
+                    x-kubernetes-validations:
+                    - rule: type(self) == int || (quantity(self).compareTo(quantity('64Mi')) >= 0 && quantity(self).compareTo(quantity('64Ti')) <= 0)
+                      message: must be a number of bytes from 64Mi to 64Ti, such as 8Gi, 1.5Mi or 500M
+                  storageClassName:
+                    type: string
+                    pattern: ^([a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*)?$
+                    maxLength: 253
+                    description: StorageClass of each member's PersistentVolumeClaim. If unset, the default class is used. Existing volumes keep their class. Kubernetes only.
                 default: {}
               settings:
                 type: object
@@ -421,6 +439,81 @@ spec:
                 - Delete
                 description: What happens to the cluster when its spec is removed. Retain leaves the members running and keeps their data. Delete stops the members after a grace period and moves their data to the trash.
                 default: Retain
+              pod:
+                type: object
+                description: Settings of the member Pods. Kubernetes only.
+                properties:
+                  labels:
+                    type: object
+                    maxProperties: 64
+                    additionalProperties:
+                      type: string
+                      pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?)?$
+                      maxLength: 63
+                    description: Additional labels of the Pods. Labels that the operator sets are rejected.
+                    x-kubernetes-validations:
+                    - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
+                      message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
+                  annotations:
+                    type: object
+                    maxProperties: 64
+                    additionalProperties:
+                      type: string
+                      maxLength: 4096
+                    description: Additional annotations of the Pods.
+                    x-kubernetes-validations:
+                    - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
+                      message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
+                  resources:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: CPU and memory requests and limits of the member container.
+                  nodeSelector:
+                    type: object
+                    maxProperties: 64
+                    additionalProperties:
+                      type: string
+                      pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?)?$
+                      maxLength: 63
+                    description: Labels that a node must have to run a member.
+                    x-kubernetes-validations:
+                    - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
+                      message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
+                  tolerations:
+                    type: array
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    x-kubernetes-list-type: atomic
+                    description: Tolerations of the Pods.
+                  affinity:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: Affinity rules of the Pods. By default, members require distinct nodes and prefer distinct zones.
+                  topologySpreadConstraints:
+                    type: array
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    x-kubernetes-list-type: atomic
+                    description: Topology spread constraints of the Pods.
+                  priorityClassName:
+                    type: string
+                    pattern: ^([a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*)?$
+                    maxLength: 253
+                    description: PriorityClass of the Pods.
+                  imagePullSecrets:
+                    type: array
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    x-kubernetes-list-type: atomic
+                    description: 'Secrets for pulling the member image, such as [{name: registry}].'
+                  securityContext:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: Pod-level security context. The default meets the restricted Pod Security Standard.
+                default: {}
               backup:
                 type: object
                 description: Backup schedule, store and retention.
@@ -753,6 +846,9 @@ spec:
                 type: integer
                 format: int64
                 description: Number of healthy voting members.
+              selector:
+                type: string
+                description: Label selector of the member Pods on Kubernetes.
               endpoints:
                 type: array
                 items:
@@ -883,6 +979,12 @@ spec:
                   blockedBy:
                     type: string
                     description: One-word reason why the operator is blocked. See the conditions for details.
+                  jobs:
+                    type: array
+                    items:
+                      type: string
+                    description: Backup jobs that are due, if any.
+                    x-kubernetes-list-type: atomic
               backup:
                 type: object
                 description: Status of the cluster's backups, if any.
@@ -1088,6 +1190,7 @@ spec:
       scale:
         specReplicasPath: .spec.replicas
         statusReplicasPath: .status.replicas
+        labelSelectorPath: .status.selector
     additionalPrinterColumns:
     - name: Ready
       type: integer

@@ -2,7 +2,7 @@ package import Agent
 package import ClusterAPI
 package import Controller
 package import KubernetesAPI
-package import Planning
+import Planning
 
 /// What Kubernetes and the agent say about one member, and the state that follows from it.
 ///

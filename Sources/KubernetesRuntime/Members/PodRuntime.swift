@@ -1,6 +1,6 @@
 import Agent
 import ClusterAPI
-package import Controller
+import Controller
 import KubernetesAPI
 import Logging
 import Planning

@@ -76,7 +76,8 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
             followers.randomElement().map { [$0] } ?? []
         case .killLeader: leader
         case .killAll: members
-        case .loseMajority: leader + followers.shuffled().prefix(members.count / 2)
+        case .loseMajority:
+            leader + followers.shuffled().prefix(VoterSet.quorum(of: members.count) - 1)
         }
     }
 }
