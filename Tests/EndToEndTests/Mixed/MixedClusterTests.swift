@@ -41,7 +41,7 @@ extension EndToEndTests {
             Migration(old: .ours, new: .v3_5, size: 3),
         ]
 
-        @Test(arguments: migrations)
+        @Test(.nightly, arguments: migrations)
         func `a cluster moves from one kind to the other`(_ migration: Migration) async throws {
             let fromReal = migration.old == .v3_5
             let flags =

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests.HealingUnderLoadTests {
     /// A game day: what the operator makes of faults, as it measures it itself.
-    @Test func `a game day is survived, and its report says how`() async throws {
+    @Test(.nightly) func `a game day is survived, and its report says how`() async throws {
         let consent =
             "metadata: { name: quickstart, annotations: { etcd-operator.dev/chaos: allowed } }"
         try await LoadedCluster.with(.ours) { loaded in

@@ -145,7 +145,7 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `a cluster grows and shrinks`() async throws {
+        @Test(.nightly) func `a cluster grows and shrinks`() async throws {
             try await LoadedCluster.each(Kind.firstOrAll(Kind.all), replicas: 1) { loaded in
                 // On its way it has every size in between.
                 let most = loaded.kind == .ours ? 9 : 3

@@ -3,7 +3,7 @@ import TestKit
 import Testing
 
 extension EndToEndTests.HealingUnderLoadTests {
-    @Test
+    @Test(.nightly)
     func `an operator that is killed again and again loses nothing and does nothing twice`()
         async throws
     {

@@ -19,7 +19,7 @@ extension EndToEndTests {
                 continuous: { enabled: true, flushInterval: 1s } }
             """
 
-        @Test(arguments: engines, Seed.batch(1))
+        @Test(.nightly, arguments: engines, Seed.batch(1))
         func `any revision can be had back as it was`(kind: Kind, seed: Seed) async throws {
             try await LoadedCluster.with(kind, Self.store) { loaded in
                 try await eventually("changes are saved", within: .seconds(60)) {

@@ -55,7 +55,7 @@ extension EndToEndTests {
             case file
         }
 
-        @Test(arguments: Kind.alike, Source.allCases)
+        @Test(.nightly, arguments: Kind.alike, Source.allCases)
         func `an operator that is killed in each phase of a restore ends it, once`(
             kind: Kind,
             source: Source

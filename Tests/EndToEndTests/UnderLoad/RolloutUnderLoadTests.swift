@@ -194,7 +194,7 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
     }
 
-    @Test(arguments: Kind.alike)
+    @Test(.nightly, arguments: Kind.alike)
     func `an operator that is killed again and again still brings a change to its end`(
         kind: Kind
     ) async throws {

@@ -4,7 +4,9 @@ import Testing
 
 /// Somebody uses `etcdctl member add` beside the operator.
 extension EndToEndTests.HealingUnderLoadTests {
-    @Test func `a voter that somebody adds by hand counts until he removes it`() async throws {
+    @Test(.nightly) func `a voter that somebody adds by hand counts until he removes it`()
+        async throws
+    {
         try await LoadedCluster.each(Kind.firstOrAll(Kind.all), replicas: 2) { loaded in
             let folder = try TemporaryDirectory("stranger")
             defer { folder.remove() }
