@@ -28,6 +28,11 @@ extension ClusterWorker {
             let reason = plan.reason(for: step)
             if !step.isRestart { observer.history.invalidateProbes() }
             if let others = fleet.acquirePermit(for: step, of: name) { return others }
+            let admission = await admitDisruption(by: step, seen)
+            guard admission.isAdmitted else {
+                fleet.releasePermit(for: step, of: name)
+                return admission.awaited
+            }
             if knownRecord != nil, step.isMutation { await reporter.beginStep(step, reason) }
             if step.runsInBackground {
                 startInBackground(step, reason, seen, cluster, source: source)
@@ -45,6 +50,24 @@ extension ClusterWorker {
             }
         }
         return awaited
+    }
+
+    /// Asks the runtime, whose evictions the planner cannot see coming.
+    private func admitDisruption(
+        by step: Step,
+        _ seen: Observation
+    ) async -> (isAdmitted: Bool, awaited: String?) {
+        guard let disruption = step.disruption(in: seen) else { return (true, nil) }
+        do throws(OperatorError) {
+            let awaited = try await executor.runtime.admitDisruption(
+                of: disruption.member,
+                relyingOn: disruption.others
+            )
+            return (awaited == nil, awaited)
+        } catch {
+            reporter.noteError(error)
+            return (false, nil)
+        }
     }
 
     private var knownRecord: ClusterRecord? {

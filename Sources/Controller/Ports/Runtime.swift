@@ -57,6 +57,16 @@ package protocol Runtime: Sendable {
     /// - Returns: What the start has to wait for; nil if it can go ahead.
     func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String?
 
+    /// Called before a step takes a serving voter out of service. A runtime that evicts members
+    /// by itself holds evictions back until it can see that the voter is out.
+    ///
+    /// - Parameter others: The other serving voters, on which the step relies.
+    /// - Returns: What the step has to wait for; nil if it can go ahead.
+    func admitDisruption(
+        of member: String,
+        relyingOn others: [String]
+    ) async throws(OperatorError) -> String?
+
     /// Starts a member, unless its data is in use.
     ///
     /// - Parameter binary: As `ProgramStore` returned it.

@@ -54,8 +54,8 @@ extension PodRuntime {
         if !record.accepted.spec.paused {
             wanted.append((.services, objects.peerService))
             wanted.append((.services, objects.clientService))
-            wanted.append((.disruptionBudgets, objects.disruptionBudget))
         }
+        if let budget = await budgetToEnsure(record) { wanted.append((.disruptionBudgets, budget)) }
         let now = context.clocks.monotonicNow()
         var failure: OperatorError?
         for (resource, object) in wanted {

@@ -42,6 +42,7 @@ package final class PodRuntime: Runtime, Volumes {
         /// Why one of those could not be ensured.
         var sharedError: OperatorError?
         var sequence: UInt64 = 0
+        var evictionHold = EvictionHold()
     }
 
     let context: ClusterContext

@@ -73,6 +73,12 @@ package final class ProcessRuntime: Runtime {
         return nil
     }
 
+    /// Nothing on a machine evicts members.
+    package func admitDisruption(
+        of member: String,
+        relyingOn others: [String]
+    ) async throws(OperatorError) -> String? { nil }
+
     package func start(
         _ member: ClusterRecord.Member,
         binary: String,

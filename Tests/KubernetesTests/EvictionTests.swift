@@ -1,0 +1,115 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import Logging
+import Planning
+import Synchronization
+import Testing
+
+/// Stores objects by kind and name, and keeps their status across an apply. It is also the clock.
+private final class EvictionServer: APIServer {
+    private let stored = Mutex<[String: Object]>([:])
+    private let time = Mutex<Duration>(.zero)
+
+    var now: Duration { time.withLock { $0 } }
+
+    var minAvailable: Int64? {
+        object("PodDisruptionBudget/db")?["spec", "minAvailable"].intValue
+    }
+
+    func advance(by duration: Duration) { time.withLock { $0 += duration } }
+
+    func object(_ key: String) -> Object? { stored.withLock { $0[key] } }
+
+    func edit(_ key: String, _ change: (inout Object) -> Void) {
+        var edited = object(key) ?? .null
+        change(&edited)
+        put(edited, at: key)
+    }
+
+    private func put(_ object: Object?, at key: String) { stored.withLock { $0[key] = object } }
+
+    func send(_ request: APIRequest) async throws(APIError) -> Object {
+        let key = "\(request.resource.kind)/\(request.name)"
+        if request.verb == .create || request.verb == .apply {
+            var body = request.body
+            body["status"] = object(key)?["status"] ?? .null
+            put(body, at: key)
+        }
+        guard let found = object(key) else {
+            throw APIError(status: 404, reason: "NotFound", message: "not found")
+        }
+        if request.verb == .delete { put(nil, at: key) }
+        return found
+    }
+}
+
+@Suite struct EvictionTests {
+    private let server = EvictionServer()
+    private let record = ClusterRecord(
+        cluster: EtcdCluster(metadata: Metadata(name: "db")),
+        uid: "u1",
+        token: "t",
+        slots: (0..<3).map { ClusterRecord.Slot(member: "db-\($0)", domain: "db-peers") },
+        source: "test"
+    )
+
+    /// Starts an operator, which maintains the cluster once.
+    private func start(image: String = "a") async -> PodRuntime {
+        let server = self.server
+        let clocks = Clocks(monotonicNow: { server.now }, wallNow: { Timestamp(seconds: 0) })
+        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        let resource: Object = ["metadata": ["name": "db", "namespace": "default"]]
+        let records = ConfigMapRecords(
+            resource: resource,
+            api: server,
+            clocks: clocks,
+            logger: logger
+        )
+        let context = ClusterContext(
+            name: ClusterName(name: "db"),
+            api: server,
+            owner: ["name": "db"],
+            memberImage: image,
+            pullPolicy: nil,
+            pods: { [] },
+            claims: { [] },
+            node: { _ in nil },
+            annotations: { [:] },
+            clocks: clocks,
+            logger: logger
+        )
+        let runtime = PodRuntime(context: context, records: records)
+        await runtime.maintain(record)
+        return runtime
+    }
+
+    @Test func `the budget is raised for a while, even across a restart and a pause`() async throws
+    {
+        let first = await start()
+        let awaited = try await first.admitDisruption(of: "db-0", relyingOn: ["db-1", "db-2"])
+        #expect(awaited == nil)
+        await first.maintain(record)
+        #expect(server.minAvailable == 3)
+        let second = await start()
+        #expect(server.minAvailable == 3)
+        server.advance(by: .seconds(20))
+        var paused = record
+        paused.accepted.spec.paused = true
+        await second.maintain(paused)
+        #expect(server.minAvailable == 2)
+    }
+
+    @Test func `a disruption waits for an eviction that no cache shows yet`() async throws {
+        let runtime = await start()
+        server.edit("PodDisruptionBudget/db") { $0["status", "disruptedPods", "db-1"] = "now" }
+        server.edit("Pod/db-2") { $0["metadata", "deletionTimestamp"] = "now" }
+        for other in ["db-1", "db-2"] {
+            let awaited = try await runtime.admitDisruption(of: "db-0", relyingOn: [other])
+            #expect(awaited?.hasPrefix(other) == true)
+        }
+        await runtime.maintain(record)
+        #expect(server.minAvailable == 2)
+    }
+}
