@@ -72,8 +72,9 @@ final class Supervisor: Sendable {
     func run() async {
         let onCluster: Informer.Handler = { old, new in self.clusterChanged(old, new) }
         let onMember: Informer.Handler = { old, new in self.memberChanged(new ?? old) }
+        let onNode: Informer.Handler = { old, new in self.nodeChanged(old, new) }
         await withDiscardingTaskGroup { tasks in
-            tasks.addTask { await self.nodes.run { _, _ in } }
+            tasks.addTask { await self.nodes.run(onChange: onNode) }
             for scope in scopes {
                 tasks.addTask { await scope.clusters.run(onChange: onCluster) }
                 tasks.addTask { await scope.pods.run(onChange: onMember) }
@@ -146,6 +147,15 @@ final class Supervisor: Sendable {
     private func memberChanged(_ object: Object?) {
         guard let object, let cluster = object.labels[MetadataKey.cluster] else { return }
         trigger(ClusterName(namespace: object.namespace, name: cluster))
+    }
+
+    /// Ignores heartbeats.
+    private func nodeChanged(_ old: Object?, _ new: Object?) {
+        guard let old, let new else { return }
+        if old["spec"] == new["spec"], old.isNodeReady == new.isNodeReady { return }
+        for scope in scopes {
+            for pod in scope.pods.objects where pod.podNodeName == new.name { memberChanged(pod) }
+        }
     }
 
     private func trigger(_ name: ClusterName) {

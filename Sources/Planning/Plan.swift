@@ -67,6 +67,8 @@ package struct Note: Hashable, Sendable {
         case unmet
         /// The spec asks for something that is in progress.
         case underway
+        /// The cluster is as specified, but a user may need to act. It changes no condition.
+        case advice
     }
 
     package var weight: Weight

@@ -132,4 +132,17 @@ import Testing
         #expect(process(evidence) == ProcessState.none)
         #expect(absence(evidence)?.isTransient == true)
     }
+
+    @Test func `a cordon or an autoscaler's taint marks the node as draining`() {
+        var evidence = launched(claim: claim)
+        evidence.report = report(.intact, processID: 7)
+        let taint: Object = ["key": "ToBeDeletedByClusterAutoscaler"]
+        let specs: [Object] = [[:], ["unschedulable": true], ["taints": [taint]]]
+        var found: [String] = []
+        for spec in specs {
+            evidence.node = ["metadata": ["name": "node1"], "spec": spec]
+            found.append(evidence.process(at: .zero).drainingNode ?? "none")
+        }
+        #expect(found == ["none", "node1", "node1"])
+    }
 }

@@ -12,4 +12,23 @@ import Testing
         #expect(Step.restart(member: "orders-4").disruption(in: seen)?.member == nil)
         #expect(Step.remove(id: "f4").disruption(in: seen)?.member == nil)
     }
+
+    @Test func `leadership moves from a cordoned node to a schedulable one`() {
+        var seen = Orders.healthy().with(2) { $0.probe.appliedIndex = 9 }
+        seen = seen.with(2) { $0.drainingNode = "c" }
+        #expect(plan(seen).steps.isEmpty)
+        seen = seen.with(0) { $0.drainingNode = "a" }
+        #expect(plan(seen).steps == [.moveLeader(to: "orders-1")])
+        #expect(plan(seen).notes.isEmpty)
+        let nowhere = seen.with(1) { $0.drainingNode = "b" }
+        #expect(plan(nowhere).steps.isEmpty)
+        let stopping = seen.with(2) { $0.isStopping = true }
+        #expect(!plan(stopping).steps.contains(.moveLeader(to: "orders-1")))
+    }
+
+    @Test(arguments: 1...2) func `a small cluster reports that it blocks a drain`(size: Int) {
+        let seen = Orders.voters(size).with(size - 1) { $0.drainingNode = "a" }
+        let notes = plan(seen).notes.filter { $0.reason == .drainBlocked }
+        #expect(notes.map(\.weight) == [.advice])
+    }
 }

@@ -92,6 +92,8 @@ package struct ProcessObservation: Hashable, Sendable {
     package var isStopping: Bool
     /// When it was killed for not exiting, on the monotonic clock.
     package var killedAt: Duration?
+    /// The name of its node, if that is cordoned or about to be drained.
+    package var drainingNode: String?
 
     package init(state: ProcessState, isStopping: Bool = false, killedAt: Duration? = nil) {
         self.state = state

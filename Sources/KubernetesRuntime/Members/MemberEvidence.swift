@@ -43,7 +43,11 @@ package struct MemberEvidence: Sendable {
 
     /// - Parameter now: When the report arrived, on the monotonic clock.
     package func process(at now: Duration) -> ProcessObservation {
-        if let report { return report.process(at: now) }
+        if let report {
+            var process = report.process(at: now)
+            if let node, node.isNodeDraining { process.drainingNode = node.name }
+            return process
+        }
         let isStopped = isFenced || (isHibernating && pod == nil && readError == nil)
         return ProcessObservation(state: isStopped ? .none : .unreachable)
     }

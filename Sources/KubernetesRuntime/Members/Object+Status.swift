@@ -33,6 +33,15 @@ extension Object {
 
     var isNodeReady: Bool { condition("Ready")["status"].stringValue == "True" }
 
+    /// It is cordoned, or Cluster Autoscaler or Karpenter is about to drain it.
+    var isNodeDraining: Bool {
+        if self["spec", "unschedulable"].boolValue == true { return true }
+        let keys: Set<String> = [
+            "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption",
+        ]
+        return self["spec", "taints"].items.contains { keys.contains($0["key"].stringValue ?? "") }
+    }
+
     /// An administrator has declared that the node is shut down.
     var isNodeOutOfService: Bool {
         let taints = self["spec", "taints"].items

@@ -41,6 +41,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var isStopping: Bool
     /// When it was killed for not stopping in time, on the monotonic clock.
     package var killedAt: Duration?
+    /// The name of its node, if that is cordoned or about to be drained.
+    package var drainingNode: String?
     /// The number of WAL syncs in the last five minutes that took over a second.
     package var slowSyncs: Int
     /// How many times this operator has restarted the member.

@@ -9,6 +9,7 @@ extension ClusterView {
     func replaceWeakLeader() -> [Proposal] {
         if let moved = seen.leaderMovedAt, elapsed(since: moved) < transferInterval { return [] }
         guard let leader, let successor = successor(ofLeader: leader) else { return [] }
+        if successor.isOnDrainingNode { return [] }
         let step = Step.moveLeader(to: successor.name)
         if leader.hasSlowDisk {
             let why = "the leader \(leader.name) has a slow disk"
@@ -22,13 +23,15 @@ extension ClusterView {
         return [.act(step, because: why, .running)]
     }
 
-    /// The best voter to take over: with a fast disk, stable, and up to date, in that order. Nil if
-    /// `member` is not the leader, or no other voter is healthy.
+    /// The best voter to take over: not about to be evicted, with a fast disk, stable, and up to
+    /// date, in that order. Nil if `member` is not the leader, or no other voter is healthy.
     func successor(ofLeader member: MemberView) -> MemberView? {
         let healthy = Set(seen.serving.filter { !$0.probe.isLearner }.map(\.name))
         guard isLeader(member), healthy.contains(member.name) else { return nil }
-        func rank(_ voter: MemberView) -> (Int, Int, UInt64) {
-            (voter.hasSlowDisk ? 0 : 1, -leadershipLosses(of: voter), voter.probe.appliedIndex ?? 0)
+        func rank(_ voter: MemberView) -> (Int, Int, Int, UInt64) {
+            let node = voter.isOnDrainingNode ? 0 : 1
+            let disk = voter.hasSlowDisk ? 0 : 1
+            return (node, disk, -leadershipLosses(of: voter), voter.probe.appliedIndex ?? 0)
         }
         return staying.filter { $0.name != member.name && healthy.contains($0.name) }
             .max { rank($0) < rank($1) }

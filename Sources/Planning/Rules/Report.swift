@@ -27,6 +27,7 @@ extension ClusterView {
             findings.note(.unmet, .restoreIgnored, message)
         }
         noteLeadership(&findings)
+        noteBlockedDrains(&findings)
         noteDiskPressure(&findings)
         noteScaling(&findings)
         noteRollout(&findings)

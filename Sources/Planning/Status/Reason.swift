@@ -44,6 +44,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case discarded = "Discarded"
     case diskFailure = "DiskFailure"
     case diskPressure = "DiskPressure"
+    case drainBlocked = "DrainBlocked"
     case drillFailed = "DrillFailed"
     case drillPassed = "DrillPassed"
     case ended = "Ended"
