@@ -112,4 +112,37 @@ private final class EvictionServer: APIServer {
         await runtime.maintain(record)
         #expect(server.minAvailable == 2)
     }
+
+    @Test func `a cluster that never ran takes a corrected image, Pod and storage`() async {
+        _ = await start(image: "missing")
+        let running: Object = ["name": "member", "state": ["running": ["startedAt": "now"]]]
+        server.edit("Pod/db-0") { $0["status", "containerStatuses"] = [running] }
+        server.edit("PersistentVolumeClaim/db-0-u1") { $0["status", "phase"] = "Pending" }
+        let runtime = await start(image: "a")
+        var edited = record
+        edited.applied.spec.pod.nodeSelector = ["disk": "ssd"]
+        edited.accepted.spec.storage.storageClassName = "fast"
+        for _ in 0..<3 { await runtime.maintain(edited) }
+        let pod = server.object("Pod/db-0") ?? .null
+        #expect(pod["spec", "containers"].items.first?["image"].stringValue == "a")
+        #expect(pod["spec", "nodeSelector"].stringFields == ["disk": "ssd"])
+        let claim = server.object("PersistentVolumeClaim/db-0-u1") ?? .null
+        #expect(claim["spec", "storageClassName"].stringValue == "fast")
+    }
+
+    @Test func `only a member that has never run takes a Pod edit ahead of the rollout`() {
+        var record = self.record
+        record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: [])
+        record.allocateMember(in: ClusterRecord.Slot(member: "db-3", domain: "db-peers"))
+        var target = record.accepted
+        target.spec.pod.nodeSelector = ["disk": "ssd"]
+        record.rollout = Rollout(target: target, goal: target, program: "a", sha256: "")
+        let voter = PodTemplate(of: record.members[0], in: record, defaultImage: "a")
+        let joiner = PodTemplate(of: record.members[3], in: record, defaultImage: "a")
+        #expect(voter.settings.isDefault)
+        #expect(joiner.settings == target.spec.pod)
+        record.rollout?.halted = "it failed"
+        let afterHalt = PodTemplate(of: record.members[3], in: record, defaultImage: "a")
+        #expect(afterHalt.settings.isDefault)
+    }
 }

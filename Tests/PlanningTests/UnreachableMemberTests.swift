@@ -51,6 +51,24 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
     }
 
+    @Test func `an edit of the Pod reaches a new member that cannot be scheduled`() {
+        var seen = Orders.joining().unreachable(3, for: .seconds(900)).verified
+        seen.spec.replicas = 4
+        seen.spec.pod.nodeSelector = ["disk": "ssd"]
+        #expect(plan(seen).steps.map(\.kind) == ["BeginRollout"])
+        let target = seen.known.target(for: seen.spec)
+        let rollout = Rollout(target: target, goal: target, program: "a", sha256: "")
+        seen = seen.with { $0.rollout = rollout }
+        #expect(seen.view.specForNewMembers.pod == seen.spec.pod)
+    }
+
+    @Test func `an edit of the Pod reaches a cluster that never bootstrapped`() {
+        let planned = Orders.record(.planned, launched: false)
+        var seen = Orders.cluster(planned, directory: .gone, running: false)
+        seen.spec.pod.nodeSelector = ["disk": "ssd"]
+        #expect(plan(seen.unreachable(1, for: .seconds(900))).steps == [.allocate(members: 3)])
+    }
+
     @Test func `a seed gets a host name of its own`() {
         let slots = (0..<3).map { ClusterRecord.Slot(member: "orders-\($0)", domain: "d.svc") }
         let cluster = EtcdCluster(metadata: Metadata(name: "orders"))

@@ -215,7 +215,8 @@ extension PodRuntime {
             let isIdle = report != nil && report?.processID == nil
             return isIdle || !pod.isContainerRunning ? "the cluster is stopped" : nil
         }
-        if pod.isContainerRunning { return nil }
+        // An idle Pod is replaced too: its anti-affinity may keep the others from being scheduled.
+        if pod.isContainerRunning, member.launched || !isNew { return nil }
         if isNew, isMisconfigured(claim, of: member.name, record) {
             return "spec.storage has changed before its PVC was bound"
         }

@@ -17,7 +17,8 @@ package struct PodTemplate: Hashable, Sendable {
         let own: LaunchRecord? = member.next ?? member.launch
         if let launch = own ?? others.last {
             image = launch.program
-            settings = launch.pod ?? ClusterSpec.Pod()
+            let isNew = !member.isVoter && !member.launched
+            settings = isNew ? record.podForNewMembers : (launch.pod ?? ClusterSpec.Pod())
         } else {
             image = defaultImage
             settings = record.applied.spec.pod

@@ -86,6 +86,13 @@ extension ClusterRecord {
         )
     }
 
+    /// The `spec.pod` of a joining member that has never run. It takes an edit at once: the rollout
+    /// waits for it, and it may be impossible to schedule without the edit.
+    package var podForNewMembers: ClusterSpec.Pod {
+        guard let rollout, rollout.halted == nil else { return applied.spec.pod }
+        return rollout.target.spec.pod
+    }
+
     /// Whether the member needs a new configuration or a replacement.
     package func isOutdated(_ member: Member) -> Bool {
         member.adopted != nil || isMisplaced(member) || isLaunchedOtherwise(member)

@@ -36,7 +36,9 @@ extension ClusterView {
 
     /// The spec by which a new member is placed and configured.
     package var specForNewMembers: ClusterSpec {
-        ((joinsWithRollout ? record.rollout?.target : nil) ?? record.applied).spec
+        var chosen = ((joinsWithRollout ? record.rollout?.target : nil) ?? record.applied).spec
+        chosen.pod = record.podForNewMembers
+        return chosen
     }
 
     /// `2 of 3 members are updated to generation 4`
