@@ -121,7 +121,7 @@ package actor ClusterWorker {
         for waiter in waiting { waiter.open() }
         guard let began = watchdog.stuckSince, !isFinished else { return delay }
         let seconds = (clocks.monotonicNow() - began.monotonic).components.seconds
-        let message = "reconcile took \(seconds)s; check `dmesg` for a hung disk"
+        let message = "reconcile took \(seconds)s; the operator's storage may be hung"
         await reporter.emit(.warning, .operatorStuck, message)
         // The observation is stale by now.
         return .zero

@@ -138,7 +138,7 @@ package final class Fleet: Sendable {
             let together = begins.count { $0 >= begin && $0 - begin <= failureWindow }
             guard together * 3 > running else { continue }
             return
-                "\(together) of \(running) members on this machine stopped responding at the same "
+                "\(together) of \(running) managed members stopped responding at the same "
                 + "time, so the fault may be on the operator's side"
         }
         return nil

@@ -7,8 +7,8 @@ extension ClusterStatus {
         phase = "Unknown"
         let reason = Reason.operatorStuck.rawValue
         let message =
-            "the reconcile that began at \(began) is stuck; check `dmesg` for a hung disk. Until "
-            + "it finishes, member health is unknown and no member is healed"
+            "the reconcile that began at \(began) is stuck; the operator's storage may be hung. "
+            + "Until it finishes, member health is unknown and no member is healed"
         markAllMembers(.unknown, conditions: .unknown, reason: reason, message: message, at: now)
         set(.degraded, .true, reason: reason, message: message, at: now)
         plan = PlanStatus(reason: message, blockedBy: reason)

@@ -13,8 +13,8 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
         let why =
             "cannot bootstrap: the cluster record is missing, but "
             + "\(seen.leftovers.joined(separator: ", ")); an empty cluster could lose data. "
-            + "Restore cluster.json (check that the volume is mounted), or move those files away "
-            + "if the data is not needed"
+            + "Put the record back (check that its storage is available), or remove the old data "
+            + "if it is not needed"
         return findings.refuse(.bootstrapRefused, why).plan
     }
     guard seen.missing == nil else {

@@ -49,9 +49,8 @@ extension ClusterView {
             let why =
                 "\(what), and \(last.name) holds the remaining data in files that were deleted "
                 + "while it was running: save it before the process exits (`etcdctl snapshot "
-                + "save`; for real etcd, copy the deleted `db` from "
-                + "/proc/\(last.observed.processID ?? 0)/fd) and set spec.restore.from.file to the "
-                + "copy"
+                + "save`; for real etcd, copy the deleted `db` that the process holds open) and "
+                + "restore from the copy"
             return [.refuse(.dataVanished, because: why)]
         }
         return [
@@ -76,7 +75,9 @@ extension ClusterView {
             return record.isRecoveryApproved
                 ? .act(.beginRecovery, because: why) : .refuse(.quorumLost, because: why)
         }
-        let command = "`etcd-operator restore \(record.cluster.argument)`"
+        let isLocal = record.slots.allSatisfy { $0.domain == nil }
+        let command =
+            isLocal ? "`etcd-operator restore \(record.cluster.argument)`" : "spec.restore"
         let restore =
             seen.backups?.last.map { "restore backup \($0.name) with \(command)" }
             ?? "name a backup in spec.restore"

@@ -59,8 +59,8 @@ enum StartDecision: Hashable {
             return refusal(
                 member,
                 "it was started before but has no WAL; bootstrapping it again could lose "
-                    + "acknowledged writes. If this cluster never served clients, delete it "
-                    + "(`etcd-operator delete \(record.cluster.argument)`) and create it again"
+                    + "acknowledged writes. If this cluster never served clients, delete it and "
+                    + "its data, and create it again"
             )
         case .bootstrapped:
             if member.id == nil { return .notYet }
