@@ -47,7 +47,8 @@ import Testing
     }
 
     @Test func `no learner is added before it can be reached`() {
-        let seen = Orders.joining().unreachable(3, for: .seconds(900)).verified
+        var seen = Orders.joining().unreachable(3, for: .seconds(900)).verified
+        seen.spec.replicas = 4
         #expect(plan(seen).steps.isEmpty)
     }
 
