@@ -349,7 +349,7 @@ package struct RestoreJob: Sendable {
         if let record, let launch = launches.first(where: { !$0.isEmbedded }) {
             return try programs.path(of: launch, in: record)
         }
-        if case .etcd(_, let binary)? = try cluster.resource()?.spec.engine {
+        if case .etcd(_, let binary, _)? = try cluster.resource()?.spec.engine {
             return findProgram(binary) ?? binary
         }
         throw OperatorError(

@@ -91,7 +91,9 @@ import YAML
     }
 
     @Test(arguments: [
-        ("engine: {type: etcd, etcd: {binary: etcd}}", "spec.engine.type"),
+        ("engine: {type: etcd, etcd: {binary: etcd}}", "spec.engine.etcd.binary"),
+        ("engine: {type: etcd, etcd: {image: etcd}}", "spec.engine.etcd.version"),
+        ("engine: {type: etcd, etcd: {image: a b, version: 3.5.1}}", "spec.engine.etcd.image"),
         ("adopt: {endpoint: 'http://a:2379'}", "spec.adopt"),
         ("storage: {paths: [/a]}", "spec.storage.paths"),
         ("network: {address: 10.0.0.1}", "spec.network.address"),
@@ -106,6 +108,15 @@ import YAML
         let paths = decoded.errors.map(\.path)
         #expect(paths == [path])
         #expect(decoded.resource == nil)
+    }
+
+    @Test func `an etcd image is stored, and accepted only on Kubernetes`() throws {
+        let declared = try cluster("engine: {type: etcd, etcd: {image: etcd, version: v3.5.1}}")
+        #expect(declared.spec.engine == .etcd(version: "3.5.1", binary: "", image: "etcd"))
+        #expect(declared.problems(on: .kubernetes).isEmpty)
+        #expect(declared.problems(on: .machine).first?.path == "spec.engine.etcd.image")
+        let record = try JSONEncoder().encode(declared)
+        #expect(try JSONDecoder().decode(EtcdCluster.self, from: record) == declared)
     }
 
     @Test func `a name that cannot be a Service's is refused`() {

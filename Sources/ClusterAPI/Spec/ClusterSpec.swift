@@ -31,8 +31,9 @@ package struct ClusterSpec: Hashable, Sendable {
         /// The `etcd-member` of this package, announcing itself as this minor version of etcd.
         case embedded(compatibility: String)
         /// An upstream etcd at this absolute path, or of this name in PATH. It must be of
-        /// `version`, `3.5.1` or any of `3.5`, if that is not nil.
-        case etcd(version: String?, binary: String)
+        /// `version`, `3.5.1` or any of `3.5`, if that is not nil. On Kubernetes it comes from
+        /// `image`, and `binary` is empty.
+        case etcd(version: String?, binary: String, image: String? = nil)
     }
 
     package struct Storage: Hashable, Sendable {

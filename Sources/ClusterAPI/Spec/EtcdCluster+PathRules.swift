@@ -4,7 +4,7 @@ extension ClusterSpec {
         var paths: [String: [String]] = ["spec.storage.paths": storage.paths]
         func add(_ field: String, _ path: String?) { paths[field] = path.map { [$0] } ?? [] }
         add("spec.engine.etcd.binary", nil)
-        if case .etcd(_, let binary) = engine { add("spec.engine.etcd.binary", binary) }
+        if case .etcd(_, let binary, nil) = engine { add("spec.engine.etcd.binary", binary) }
         add("spec.auth.credentialsFile", auth.credentialsFile)
         add("spec.backup.store.file.path", backup.store.folder)
         add("spec.backup.store.s3.caFile", backup.store.s3?.caFile)

@@ -38,13 +38,16 @@ extension EtcdCluster {
             and: "spec.engine.type",
             cel: CELRule(
                 at: "spec.engine",
-                "self.type != 'etcd' || (has(self.etcd) && has(self.etcd.binary))",
-                says: "etcd.binary is required when type is etcd"
+                "self.type != 'etcd' "
+                    + "|| (has(self.etcd) && (has(self.etcd.binary) || has(self.etcd.image)))",
+                says: "etcd.image (on one machine, etcd.binary) is required when type is etcd"
             )
         ) { subject in
-            guard case .etcd(_, binary: "") = subject.cluster.spec.engine else { return nil }
+            guard case .etcd(_, binary: "", image: nil) = subject.cluster.spec.engine else {
+                return nil
+            }
             return "is required when spec.engine.type is etcd; set it to the path of an etcd "
-                + "binary"
+                + "binary, or on Kubernetes set spec.engine.etcd.image"
         },
     ]
 

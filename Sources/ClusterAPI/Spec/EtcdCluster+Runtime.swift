@@ -26,6 +26,7 @@ extension EtcdCluster {
 
     private var machineRefusals: [FieldRefusal] {
         var paths: [String] = []
+        if case .etcd(_, _, _?) = spec.engine { paths.append("spec.engine.etcd.image") }
         if spec.storage.size != nil { paths.append("spec.storage.size") }
         if spec.storage.storageClassName != nil { paths.append("spec.storage.storageClassName") }
         if !spec.pod.isDefault { paths.append("spec.pod") }
@@ -47,7 +48,7 @@ extension EtcdCluster {
             let message = "must start with a letter, because it names a Service; rename the cluster"
             refusals.append(FieldRefusal("metadata.name", message))
         }
-        if case .etcd = spec.engine { notYet("spec.engine.type", "engine etcd", "use embedded") }
+        refusals += spec.engine.kubernetesRefusals
         if spec.adopt != nil { machineOnly("spec.adopt", "remove it") }
         if !spec.storage.paths.isEmpty {
             machineOnly("spec.storage.paths", "use spec.storage.storageClassName")

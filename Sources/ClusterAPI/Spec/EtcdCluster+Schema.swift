@@ -74,7 +74,6 @@ extension EtcdCluster {
     private static let refusals =
         FieldRefusal.common
         + FieldRefusal.later(
-            "spec.engine.etcd.image",
             "spec.storage.medium",
             "spec.tls",
             "spec.upgrade.maxUnavailable"
@@ -140,7 +139,14 @@ extension EtcdCluster {
             .path,
             "Path to the etcd binary, such as /usr/bin/etcd. A relative path is resolved against "
                 + "the directory of the spec file. A name such as etcd that is not a file in that "
-                + "directory is searched in the operator's PATH."
+                + "directory is searched in the operator's PATH. Not on Kubernetes."
+        ),
+        .text(
+            "spec.engine.etcd.image",
+            optional: \.spec.etcdImage,
+            .any,
+            "Container image that has a statically linked etcd at /usr/local/bin/etcd, as "
+                + "upstream's does. Requires spec.engine.etcd.version. Kubernetes only."
         ),
         .text(
             "spec.adopt.endpoint",
@@ -407,19 +413,28 @@ extension ClusterSpec {
     }
 
     fileprivate var etcdVersion: String? {
-        get { if case .etcd(let version, _) = engine { version } else { nil } }
+        get { if case .etcd(let version, _, _) = engine { version } else { nil } }
         set {
-            if case .etcd(_, let binary) = engine {
-                engine = .etcd(version: newValue, binary: binary)
+            if case .etcd(_, let binary, let image) = engine {
+                engine = .etcd(version: newValue, binary: binary, image: image)
             }
         }
     }
 
     fileprivate var etcdBinary: String? {
-        get { if case .etcd(_, let binary) = engine { binary } else { nil } }
+        get { if case .etcd(_, let binary, _) = engine, !binary.isEmpty { binary } else { nil } }
         set {
-            if case .etcd(let version, _) = engine {
-                engine = .etcd(version: version, binary: newValue ?? "")
+            if case .etcd(let version, _, let image) = engine {
+                engine = .etcd(version: version, binary: newValue ?? "", image: image)
+            }
+        }
+    }
+
+    fileprivate var etcdImage: String? {
+        get { if case .etcd(_, _, let image) = engine { image } else { nil } }
+        set {
+            if case .etcd(let version, let binary, _) = engine {
+                engine = .etcd(version: version, binary: binary, image: newValue)
             }
         }
     }

@@ -27,7 +27,7 @@ package struct EtcdCluster: Resource {
         spec.auth.credentialsFile = spec.auth.credentialsFile.map(change)
         spec.backup.changePaths(change)
         if let file = spec.restore?.file { spec.restore?.file = change(file) }
-        guard case .etcd(let version, let binary) = spec.engine else { return }
+        guard case .etcd(let version, let binary, nil) = spec.engine else { return }
         spec.engine = .etcd(version: version, binary: change(binary))
     }
 

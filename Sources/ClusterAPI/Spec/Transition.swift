@@ -120,7 +120,7 @@ extension EtcdCluster {
 extension ClusterSpec {
     /// Why a program of this version is not the one that the spec asks for; nil when it is.
     package func hindrance(of found: EtcdVersion) -> String? {
-        guard case .etcd(let wanted?, let binary) = engine, !found.isMeant(by: wanted) else {
+        guard case .etcd(let wanted?, let binary, _) = engine, !found.isMeant(by: wanted) else {
             return nil
         }
         return "\(binary) is \(found), not \(wanted); install that version, or correct "

@@ -68,6 +68,7 @@ extension EtcdCluster {
         "spec.engine.embedded.compatibility": .rolling,
         "spec.engine.etcd.version": .rolling,
         "spec.engine.etcd.binary": .rolling,
+        "spec.engine.etcd.image": .rolling,
         "spec.adopt.endpoint": .creation,
         "spec.storage.quota": .rolling,
         "spec.storage.paths": .surge,

@@ -30,7 +30,7 @@ package struct EtcdVersion: Hashable, Comparable, Sendable, CustomStringConverti
     package var line: String { "\(major).\(minor)" }
 
     /// It is what a text asks for: the release `3.5.1`, or any of `3.5`.
-    func isMeant(by text: String) -> Bool { "\(self).".hasPrefix(text + ".") }
+    package func isMeant(by text: String) -> Bool { "\(self).".hasPrefix(text + ".") }
 
     /// The minor version right after the other's.
     func isNext(after other: EtcdVersion) -> Bool {

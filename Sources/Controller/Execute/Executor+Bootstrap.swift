@@ -6,7 +6,7 @@ extension Executor {
     func checkBinary(of spec: ClusterSpec) async throws(OperatorError) {
         let installed = programs.path(of: spec.engine)
         _ = try programs.pin(installed)
-        guard case .etcd(version: _?, _) = spec.engine,
+        guard case .etcd(version: _?, _, _) = spec.engine,
             let why = spec.hindrance(of: try await programs.version(of: installed))
         else { return }
         throw OperatorError(.refused, why, at: "spec.engine.etcd.version")

@@ -13,7 +13,7 @@ extension ProgramStore {
     package func path(of engine: ClusterSpec.Engine) -> String {
         switch engine {
         case .embedded: embeddedPath
-        case .etcd(_, let binary): findProgram(binary) ?? binary
+        case .etcd(_, let binary, _): findProgram(binary) ?? binary
         }
     }
 }

@@ -29,12 +29,13 @@ extension EtcdCluster {
         accepted: ClusterSpec.Engine? = nil
     ) -> EtcdCluster {
         let given = text?["spec"]?["engine"]?["etcd"]?["binary"]
-        guard case .etcd(let version, _) = spec.engine, case .string(let name)? = given?.value,
+        guard case .etcd(let version, _, nil) = spec.engine,
+            case .string(let name)? = given?.value,
             !name.contains("/")
         else { return self }
         let beside = "\(folder)/\(name)"
         var isBeside = isFile(beside)
-        if case .etcd(_, let binary)? = accepted, binary == beside { isBeside = true }
+        if case .etcd(_, let binary, _)? = accepted, binary == beside { isBeside = true }
         var cluster = self
         cluster.spec.engine = .etcd(version: version, binary: isBeside ? beside : name)
         return cluster

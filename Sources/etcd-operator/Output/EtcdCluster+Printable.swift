@@ -20,7 +20,7 @@ extension EtcdCluster: Printable {
         let engine =
             switch spec.engine {
             case .embedded: "embedded"
-            case .etcd(_, let binary): binary
+            case .etcd(_, let binary, let image): image ?? binary
             }
         let endpoints = status?.endpoints.joined(separator: ",") ?? ""
         return basic + [engine, status?.clusterID ?? "", endpoints]
