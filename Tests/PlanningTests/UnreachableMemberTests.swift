@@ -70,6 +70,22 @@ import Testing
         #expect(plan(seen.unreachable(1, for: .seconds(900))).steps == [.allocate(members: 3)])
     }
 
+    @Test func `a surge halts for a bad image, but waits for a node`() {
+        var seen = Orders.joining().unreachable(3, for: .seconds(90)).with { record in
+            var target = record.applied
+            target.spec.engine = .etcd(version: "3.5", binary: "", image: "etcd")
+            record.rollout = Rollout(target: target, goal: target, program: "p", sha256: "s")
+            let embedded = ["--compatibility=3.5"]
+            record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: embedded)
+            record.members[3].launch = nil
+        }
+        #expect(!plan(seen).steps.map(\.kind).contains("HaltRollout"))
+        var absence = Absence("no such image", isTransient: false)
+        absence.blamesConfiguration = true
+        seen.members[3].directory = .unreachable(absence)
+        #expect(plan(seen).steps.map(\.kind) == ["HaltRollout"])
+    }
+
     @Test func `a seed gets a host name of its own`() {
         let slots = (0..<3).map { ClusterRecord.Slot(member: "orders-\($0)", domain: "d.svc") }
         let cluster = EtcdCluster(metadata: Metadata(name: "orders"))

@@ -12,6 +12,7 @@ extension Executor {
         let process = await runtime.observe(name)
         if case .running = process.state { return .unchanged }
         let joins = record.member(name).map { !$0.isVoter && !$0.launched } ?? false
+        let recorded = record.member(name)?.launch
         if joins, let notYet = try await prepareJoin(name, &record, seen) { return notYet }
         guard let member = record.member(name), let launch = member.next ?? member.launch else {
             let what = "cannot start \(name): no recorded configuration"
@@ -35,7 +36,11 @@ extension Executor {
                 at: volumes.location(of: name)
             )
         }
-        if let pending = try await runtime.provide(for: member) { return .notYet(pending) }
+        if let pending = try await runtime.provide(for: member) {
+            // The runtime prepares the member's place from the saved configuration.
+            if member.launch != recorded { try await changeMembers(&record) { _ in } }
+            return .notYet(pending)
+        }
         try await volumes.stamp(name, in: record)
         let executable = try await binary(for: name, launch, record)
         if found == .intact, !launch.isEmbedded {

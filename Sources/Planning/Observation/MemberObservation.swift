@@ -102,6 +102,8 @@ package struct Absence: Hashable, Sendable, Codable {
     package var message: String
     /// It is expected to end by itself, as when a Pod starts.
     package var isTransient: Bool
+    /// True if the member has a place, but its programs cannot be installed there.
+    package var blamesConfiguration: Bool?
 
     package init(_ message: String, isTransient: Bool) {
         self.message = message

@@ -35,6 +35,11 @@ extension ClusterView {
     func haltForFailedLearner(timedOut: Bool = false) -> [Proposal] {
         guard let rollout = record.rollout, rollout.halted == nil, isSurging else { return [] }
         for member in members where member.isJoining && !record.isLaunchedOtherwise(member.record) {
+            // A member that only waits for a node or a volume may still get one.
+            if member.absence?.blamesConfiguration == true, let failure = failedStart(of: member) {
+                let why = "\(member.name) \(failure)"
+                return [.act(.haltRollout(why: "new member \(why)"), because: why)]
+            }
             let isRejected = member.hasRejectedConfiguration
             // On an old disk or address, only rejected flags implicate the rollout.
             guard !isOutdated(member) || isRejected, !member.isRunning || timedOut && isRejected,
