@@ -10,7 +10,7 @@ COPY Sources Sources
 # SwiftPM rejects a package whose test directories are missing.
 COPY Tests Tests
 RUN swift build -c release --product etcd-operator && swift build -c release --product etcd-member
-COPY .ci/image .ci/
+COPY .ci/image .ci/copy-executable.c .ci/
 RUN .ci/image --root /image
 
 FROM scratch
