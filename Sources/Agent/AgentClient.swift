@@ -70,6 +70,7 @@ package final class AgentClient: AgentConnection {
             switch order {
             case .salvage, .seed: .seconds(1800)
             case .readSnapshot, .walEnd, .isAuthenticationEnabled: .seconds(120)
+            case .clusterVersion, .verifyWAL: .seconds(120)
             case .updateCopy: .seconds(3)
             default: .seconds(15)
             }

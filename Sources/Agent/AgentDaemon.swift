@@ -21,6 +21,7 @@ package final class AgentDaemon: Sendable {
     package init(
         _ identity: AgentIdentity,
         volume: String,
+        etcd: EtcdBinary?,
         logger: Logger,
         output: @escaping @Sendable ([UInt8]) -> Void
     ) throws {
@@ -43,6 +44,7 @@ package final class AgentDaemon: Sendable {
                 disk: root.disk
             ),
             programs: programs,
+            etcd: etcd,
             clocks: .machine,
             logger: logger
         )

@@ -70,8 +70,10 @@ struct AgentVolume: Sendable {
 
     func readSnapshot(_ name: String, at offset: Int64) throws(OperatorError) -> OrderResult {
         let parts = name.split(separator: "/")
-        guard parts.count == 3, parts[0] == "recovery", parts[1] != "..",
-            parts[2] == "salvaged.db", offset >= 0
+        // etcd's snapshot is the database in the copy of its data.
+        let snapshots = ["salvaged.db", "data/member/snap/db"]
+        guard parts.count >= 3, parts[0] == "recovery", parts[1] != "..",
+            snapshots.contains(parts.dropFirst(2).joined(separator: "/")), offset >= 0
         else {
             let what = "cannot read \(name) at offset \(offset): not in a recovery's snapshot"
             throw OperatorError(.refused, what)

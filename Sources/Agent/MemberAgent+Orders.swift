@@ -1,3 +1,4 @@
+import ClusterAPI
 package import Controller
 import Logging
 import Machine
@@ -18,6 +19,7 @@ extension MemberAgent {
                     + "not \(request.uid)"
             )
         }
+        if case .start = request.order { try await etcd?.check(with: programs) }
         await collectExits()
         let finished: OrderResult? = try ledger.withLock { ledger throws(OperatorError) in
             try begin(request, &ledger)
@@ -127,13 +129,20 @@ extension MemberAgent {
             result.state = volume.state(in: record)
         case .walEnd:
             result.walEnd = try await volumes.walEnd(of: member)
+        case .clusterVersion:
+            result.version = try await volumes.clusterVersion(in: member)?.description
+        case .verifyWAL(let record):
+            guard let etcd else {
+                throw OperatorError(.refused, "cannot start \(member): its Pod has no etcd binary")
+            }
+            try await volumes.verifyWAL(of: member, binary: etcd.path, in: record)
         case .isAuthenticationEnabled:
             result.flag = try await volumes.isAuthenticationEnabled(in: member)
         case .checkSpaceToSalvage:
             try await volumes.checkSpaceToSalvage(member)
         case .salvage:
             try await checkUnused()
-            result.salvaged = try await volumes.salvage(member, etcd: nil)
+            result.salvaged = try await volumes.salvage(member, etcd: etcd?.path)
         case .readSnapshot(let path, let offset):
             result = try volume.readSnapshot(path, at: offset)
         case .writeSnapshot(let chunk, let offset):

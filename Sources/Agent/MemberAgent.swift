@@ -35,6 +35,9 @@ package final class MemberAgent: Sendable {
     let volume: AgentVolume
     let volumes: DirectoryVolumes
     let processes: any ProcessHost
+    let programs: any ProgramStore
+    /// Nil if the member is embedded.
+    let etcd: EtcdBinary?
     let logger: Logger
     /// Held from the admission of a start or stop until it has taken effect, so that a stop cannot
     /// overtake a start. `observe` never takes it.
@@ -53,6 +56,7 @@ package final class MemberAgent: Sendable {
         processes: any ProcessHost,
         tools: any RecoveryTools,
         programs: any ProgramStore,
+        etcd: EtcdBinary? = nil,
         clocks: Clocks,
         logger: Logger
     ) {
@@ -63,7 +67,9 @@ package final class MemberAgent: Sendable {
         self.clocks = clocks
         self.logger = logger
         self.root = root.root
-        binary = programs.embeddedPath
+        self.programs = programs
+        self.etcd = etcd
+        binary = etcd?.path ?? programs.embeddedPath
         volume = AgentVolume(directory: directory, member: identity.member)
         runtime = ProcessRuntime(directory, processes: processes, ports: Ports(records: []))
         volumes = DirectoryVolumes(
@@ -188,6 +194,7 @@ package final class MemberAgent: Sendable {
     /// start in this Pod and its data is intact. It never founds a cluster.
     package func restartIfUnattended() async throws(OperatorError) {
         guard !isRunning, isRestartDue else { return }
+        try await etcd?.check(with: programs)
         await collectExits()
         try ledger.withLock { ledger throws(OperatorError) in try restart(ledger.start) }
     }

@@ -20,6 +20,9 @@ package enum Order: Sendable, Codable {
     case state(record: ClusterRecord)
     /// Sets `walEnd`.
     case walEnd
+    /// Sets `version`, if etcd's database has one.
+    case clusterVersion
+    case verifyWAL(record: ClusterRecord)
     /// Sets `flag`.
     case isAuthenticationEnabled
     case checkSpaceToSalvage
@@ -67,6 +70,7 @@ package struct OrderResult: Sendable, Codable {
     package var flag: Bool?
     package var state: DirectoryState?
     package var walEnd: WALEnd?
+    package var version: String?
     package var salvaged: Recovery.Salvaged?
     package var chunk: SnapshotChunk?
     /// Of the whole snapshot, in lower-case hexadecimal.

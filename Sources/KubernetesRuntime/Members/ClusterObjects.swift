@@ -128,6 +128,7 @@ package struct ClusterObjects: Sendable {
         spec["enableServiceLinks"] = false
         spec["automountServiceAccountToken"] = false
         spec["securityContext"] = securityContext(settings)
+        if let etcd = template.images.etcd { etcd.install(in: &spec) }
         pod["spec"] = spec
         return pod
     }

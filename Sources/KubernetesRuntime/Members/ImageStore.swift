@@ -1,7 +1,7 @@
 package import ClusterAPI
 package import Controller
 
-/// Names member binaries by the image that holds them. Pinning records the image's name.
+/// Names member binaries by the images that hold them (`MemberImages`). Pinning records the names.
 package struct ImageStore: ProgramStore {
     package let embeddedPath: String
 
@@ -10,11 +10,20 @@ package struct ImageStore: ProgramStore {
         embeddedPath = image
     }
 
-    package func path(of engine: ClusterSpec.Engine) -> String { embeddedPath }
+    package func path(of engine: ClusterSpec.Engine) -> String {
+        MemberImages(agent: embeddedPath, engine: engine).program
+    }
 
-    /// The operator cannot run an image. `etcd-member` speaks this minor version.
+    /// The operator cannot run an image. Each Pod checks that its etcd has the stated version.
     package func version(of source: String) async throws(OperatorError) -> EtcdVersion {
-        EtcdVersion(3, 5)
+        guard let version = MemberImages(program: source).etcd?.version else {
+            // What `etcd-member` speaks.
+            return EtcdVersion(3, 5)
+        }
+        guard let stated = EtcdVersion(version) ?? EtcdVersion("\(version).0") else {
+            throw OperatorError(.refused, "\(version) is not an etcd version", at: source)
+        }
+        return stated
     }
 
     package func pin(_ source: String) throws(OperatorError) -> PinnedBinary {

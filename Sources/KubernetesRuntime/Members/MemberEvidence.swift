@@ -113,6 +113,7 @@ package struct MemberEvidence: Sendable {
             let message = agentError ?? "its agent is not responding"
             return Absence(message, isTransient: silentFor < Self.shortDelay)
         }
+        if let failure = pod.initContainerFailure { return failure }
         let container = pod.memberContainer
         if let reason = container["state", "terminated", "reason"].stringValue {
             let restarts = container["restartCount"].intValue ?? 0

@@ -73,7 +73,7 @@ extension PodRuntime {
         return nil
     }
 
-    /// The agent runs the binary of its own image, which `provide` has checked.
+    /// The agent runs the binary of its own Pod, which `provide` has checked.
     package func start(
         _ member: ClusterRecord.Member,
         binary: String,
@@ -176,10 +176,9 @@ extension PodRuntime {
         return "PVC \(claim.name) with the label \(MetadataKey.trash)=true"
     }
 
-    // MARK: - Not supported
-
     package func clusterVersion(in member: String) async throws(OperatorError) -> EtcdVersion? {
-        throw unsupported("engine etcd")
+        let result = try await send(.clusterVersion, to: member)
+        return result.version.flatMap { EtcdVersion($0) }
     }
 
     package func verifyWAL(
@@ -187,8 +186,10 @@ extension PodRuntime {
         binary: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        throw unsupported("engine etcd")
+        try await send(.verifyWAL(record: record), to: member)
     }
+
+    // MARK: - Not supported
 
     package func move(
         _ member: String,

@@ -13,8 +13,8 @@ extension PodRuntime {
         _ member: String,
         etcd: String?
     ) async throws(OperatorError) -> Recovery.Salvaged {
-        guard etcd == nil else { throw unsupported("engine etcd") }
-        return try await send(.salvage, to: member).required(\.salvaged)
+        // The agent uses the etcd of its own Pod, if that has one.
+        try await send(.salvage, to: member).required(\.salvaged)
     }
 
     /// `maintain` has created the seed's PVC and Pod.

@@ -6,7 +6,7 @@ package import Planning
 
 /// The part of a member's configuration that only a new Pod can change.
 package struct PodTemplate: Hashable, Sendable {
-    package let image: String
+    package let images: MemberImages
     package let settings: ClusterSpec.Pod
     package let incarnation: Int
 
@@ -15,20 +15,35 @@ package struct PodTemplate: Hashable, Sendable {
         incarnation = record.incarnation
         let others: [LaunchRecord] = record.staying.compactMap { $0.lastGood ?? $0.launch }
         let own: LaunchRecord? = member.next ?? member.launch
-        if let launch = own ?? others.last {
-            image = launch.program
+        if own == nil, let rollout = record.engineChange {
+            // A surge's new member: its images are proven before it is added as a learner.
+            images = MemberImages(program: rollout.program)
+            settings = rollout.target.spec.pod
+        } else if let launch = own ?? others.last {
+            images = MemberImages(program: launch.program)
             let isNew = !member.isVoter && !member.launched
             settings = isNew ? record.podForNewMembers : (launch.pod ?? ClusterSpec.Pod())
         } else {
-            image = defaultImage
+            images = MemberImages(agent: defaultImage, engine: record.applied.spec.engine)
             settings = record.applied.spec.pod
         }
     }
 
+    package var image: String { images.agent }
+
     /// Covers the inputs rather than the rendered Pod, so an operator upgrade recreates no Pod.
     package var fingerprint: String {
-        let text = "\(image)\n\(incarnation)\n\(Object(settings.tree).json)"
+        let text = "\(images.program)\n\(incarnation)\n\(Object(settings.tree).json)"
         return String(sha256(of: text).prefix(16))
+    }
+}
+
+extension ClusterRecord {
+    /// The rollout, while it replaces members of the other engine.
+    fileprivate var engineChange: Rollout? {
+        guard let rollout, rollout.halted == nil else { return nil }
+        let isEmbedded = rollout.target.spec.isEmbedded
+        return staying.contains(where: { $0.launch?.isEmbedded == !isEmbedded }) ? rollout : nil
     }
 }
 

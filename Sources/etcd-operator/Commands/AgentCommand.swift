@@ -22,8 +22,19 @@ struct AgentCommand: AsyncParsableCommand {
     @Option(help: "The member's name.") var member: String
     @Option(help: "Where the member's volume is mounted.") var volume: String
     @Option(help: "A directory with ca.crt, tls.crt and tls.key.") var certificates: String
+    @Option(help: "An etcd binary to run instead of etcd-member.") var etcd: String?
+    @Option(help: "The version that --etcd must report.") var etcdVersion: String?
+    @Flag(help: "Check the version of --etcd, and exit.") var checkEtcd = false
+
+    private func etcdBinary() throws -> EtcdBinary? {
+        if let etcd, let etcdVersion { return EtcdBinary(path: etcd, version: etcdVersion) }
+        guard etcd != nil || etcdVersion != nil || checkEtcd else { return nil }
+        throw CommandFailure(.usage, "--etcd or --etcd-version is missing", remedy: "pass both")
+    }
 
     func run() async throws {
+        let binary = try etcdBinary()
+        if checkEtcd, let binary { return try await binary.check() }
         guard let podUID = environment("POD_UID"), let podIP = environment("POD_IP") else {
             throw CommandFailure(
                 .usage,
@@ -41,7 +52,8 @@ struct AgentCommand: AsyncParsableCommand {
             podIP: podIP
         )
         let logger = Logger(label: "agent") { StreamLogHandler(label: $0, stream: LogStream()) }
-        let daemon = try AgentDaemon(identity, volume: volume, logger: logger) { bytes in
+        let daemon = try AgentDaemon(identity, volume: volume, etcd: binary, logger: logger) {
+            bytes in
             _ = Terminal.standardOutput.write(bytes: bytes)
         }
         try await daemon.run(certificates: certificates) { await interruption.first() }

@@ -16,7 +16,13 @@ struct ScenarioCluster: Sendable {
     }
 
     /// Installs the operator, starts the cluster, runs `body`, and deletes the namespace.
-    static func run(_ name: String, _ body: (ScenarioCluster) async throws -> Void) async throws {
+    ///
+    /// - Parameter manifest: Declares the cluster instead of the sample.
+    static func run(
+        _ name: String,
+        manifest: String? = nil,
+        _ body: (ScenarioCluster) async throws -> Void
+    ) async throws {
         let start = ContinuousClock.now
         let image = try #require(environment("E2E_IMAGE"))
         try await ScenarioOperator.install(image: image)
@@ -29,7 +35,11 @@ struct ScenarioCluster: Sendable {
         let writing = Task { await writer.run() }
         do {
             try await cluster.step("bootstrap") {
-                try await cluster.applySample()
+                if let manifest {
+                    try await namespace.apply(manifest)
+                } else {
+                    try await cluster.applySample()
+                }
                 try await cluster.waitUntilReady()
             }
             try await body(cluster)

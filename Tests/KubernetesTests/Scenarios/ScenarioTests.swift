@@ -148,7 +148,7 @@ extension ScenarioTests {
         }
     }
 
-    private func deleteLeader(_ cluster: ScenarioCluster) async throws {
+    func deleteLeader(_ cluster: ScenarioCluster) async throws {
         let leader = try await cluster.get("{.status.leader}")
         let members = try await cluster.get("{.status.members[*].id}")
         let old = try await cluster.pods().filter { $0.name == leader }
@@ -158,7 +158,7 @@ extension ScenarioTests {
         try #require(membersAfter == members)
     }
 
-    private func replaceVolumes(of pods: [ScenarioPod], in cluster: ScenarioCluster) async throws {
+    func replaceVolumes(of pods: [ScenarioPod], in cluster: ScenarioCluster) async throws {
         try #require(!pods.isEmpty)
         try await cluster.destroyVolumes(of: pods)
         try await cluster.waitUntilReady(without: pods)
