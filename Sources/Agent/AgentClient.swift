@@ -27,7 +27,7 @@ package final class AgentClient: AgentConnection {
 
     private let pool: HTTPPool
     private let origin: String
-    private let recipient: AgentRequest.Recipient
+    let recipient: AgentRequest.Recipient
 
     /// - Parameter hostName: The name that the agent's certificate must match. It is not resolved.
     package init(
@@ -79,7 +79,7 @@ package final class AgentClient: AgentConnection {
         return try await post(body, to: AgentRequest.orderPath, timeout: timeout)
     }
 
-    private func post<Reply: Decodable>(
+    func post<Reply: Decodable>(
         _ body: [UInt8],
         to path: String,
         timeout: Duration

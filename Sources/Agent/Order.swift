@@ -75,6 +75,7 @@ package struct OrderResult: Sendable, Codable {
     package var chunk: SnapshotChunk?
     /// Of the whole snapshot, in lower-case hexadecimal.
     package var sha256: String?
+    package var job: WorkReport.Job?
 
     package init() {}
 

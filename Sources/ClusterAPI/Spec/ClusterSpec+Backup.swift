@@ -9,6 +9,9 @@ extension ClusterSpec {
         package var retention = Retention()
         /// A file with the keys that backups are sealed with; nil: they are not.
         package var keyFile: String?
+        package var keySecretRef: SecretRef?
+        /// Of the work Pod; nil for the namespace's default.
+        package var serviceAccountName: String?
         package var objectives = Objectives()
         package var continuous = Continuous()
         /// When backups are restored only to see whether they can be; nil: only when somebody asks.
@@ -57,10 +60,29 @@ extension ClusterSpec.Backup {
         /// An absolute path.
         package var folder: String?
         package var s3: S3?
+        package var pvc: PVC?
 
         package init() {}
 
-        package var isThere: Bool { folder != nil || s3 != nil }
+        package var isThere: Bool { folder != nil || s3 != nil || pvc != nil }
+    }
+
+    /// A directory on a PersistentVolumeClaim of the cluster's namespace.
+    package struct PVC: Hashable, Sendable {
+        package var claimName = ""
+        /// Nil for the volume's root.
+        package var path: String?
+
+        package init() {}
+    }
+
+    /// A key of a Secret of the cluster's namespace.
+    package struct SecretRef: Hashable, Sendable {
+        package var name = ""
+        /// Nil only for S3 credentials in the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+        package var key: String?
+
+        package init() {}
     }
 
     /// A bucket of S3, or of what speaks like it.
@@ -84,6 +106,8 @@ extension ClusterSpec.Backup {
         package var endpoint: String?
         package var addressing: Addressing?
         package var caFile: String?
+        package var caSecretRef: SecretRef?
+        package var credentialsSecretRef: SecretRef?
         /// Nil: as the environment and the machine say.
         package var credentialsFile: String?
         /// A profile of `credentialsFile`, or else of the shared AWS files.

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// What is known of a cluster's backups without asking their store.
-package struct BackupObservation: Hashable, Sendable {
+package struct BackupObservation: Hashable, Sendable, Codable {
     /// A backup, in short.
     package struct Summary: Hashable, Sendable, Codable {
         package var name: String
@@ -93,7 +93,7 @@ package struct BackupObservation: Hashable, Sendable {
 }
 
 /// A backup that is to be taken now.
-package struct BackupOrder: Hashable, Sendable {
+package struct BackupOrder: Hashable, Sendable, Codable {
     /// Why, for people.
     package var reason: String
     /// The `EtcdBackup` that asks for it; nil: the schedule does, or the operator.
