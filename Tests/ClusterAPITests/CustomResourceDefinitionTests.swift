@@ -188,6 +188,8 @@ import YAML
         (.qualifiedName, ["team", "example.com/team", "/a", "a/", "a/b/c", "A.b/c", "a_b.c", "-"]),
         (.labelValue, ["", "a", "A_b-c.9", "-a", "a b"]),
         (.className, ["", "fast", "ebs.csi-1", "Fast", "a..b", "a.", "-a"]),
+        (.objectName, ["", "s3.keys-1", "Keys", "a/b"]),
+        (.secretKey, ["", "ca.crt", "AWS_KEY", ".keys", ".", "..", "..data", "a/b"]),
         (
             .address,
             [

@@ -73,6 +73,31 @@ import YAML
         #expect(decoded.errors.count == 1)
     }
 
+    @Test(arguments: [
+        "store: {pvc: {}}", "store: {pvc: {claimName: ''}}",
+        "store: {pvc: {claimName: a, path: ../b}}",
+        "store: {pvc: {claimName: a}, file: {path: /a}}",
+        "encryption: {keySecretRef: {name: a}}", "encryption: {keySecretRef: {name: a, key: a/b}}",
+        "store: {s3: {bucket: a, region: b, profile: c, credentialsSecretRef: {name: d}}}",
+    ])
+    func `a malformed claim or Secret reference is an error`(backup: String) throws {
+        let decoded = EtcdCluster.decode(try tree("backup: {\(backup)}"))
+        #expect(decoded.errors.count == 1)
+    }
+
+    @Test func `claims and Secrets are stored, and apply only on Kubernetes`() throws {
+        let declared = try cluster(
+            """
+            backup: {schedule: '0 * * * *', store: {pvc: {claimName: a, path: b}},
+              encryption: {keySecretRef: {name: c, key: d}}, serviceAccountName: e}
+            """
+        )
+        #expect(declared.problems(on: .kubernetes).isEmpty)
+        #expect(declared.problems(on: .machine).count == 3)
+        let record = try JSONEncoder().encode(declared)
+        #expect(try JSONDecoder().decode(EtcdCluster.self, from: record) == declared)
+    }
+
     @Test func `a volume smaller than the quota is a warning`() throws {
         let decoded = EtcdCluster.decode(try tree("storage: {size: 1Gi}"))
         let paths = decoded.warnings.map(\.path)
@@ -100,8 +125,10 @@ import YAML
         ("network: {basePort: 24000}", "spec.network.basePort"),
         ("deletionPolicy: Delete", "spec.deletionPolicy"),
         ("pod: {labels: {etcd-operator.dev/voter: 'true'}}", "spec.pod.labels"),
-        ("backup: {store: {file: {path: /a}}}", "spec.backup"),
-        ("restore: {id: a, from: {file: /a.db}}", "spec.restore"),
+        ("backup: {store: {file: {path: /a}}}", "spec.backup.store.file"),
+        ("backup: {encryption: {keyFile: /a}}", "spec.backup.encryption.keyFile"),
+        ("restore: {id: a, from: {file: /a.db}}", "spec.restore.from.file"),
+        ("restore: {id: a, from: {backup: latest, cluster: b}}", "spec.restore.from.cluster"),
     ])
     func `a field that Kubernetes cannot act on is refused`(spec: String, path: String) throws {
         let decoded = EtcdCluster.decode(served: try served(tree(spec)))

@@ -13,6 +13,8 @@ extension TextRule {
             return "^(\(short)(\\.\(short))*/)?\(name)$"
         case .labelValue: return "^(\(name))?$"
         case .className: return "^(\(label)(\\.\(label))*)?$"
+        case .objectName: return "^\(label)(\\.\(label))*$"
+        case .secretKey: return "^\\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$"
         case .address: return NetworkAddress.pattern
         case .endpoint:
             let host = "([A-Za-z0-9._-]{1,253}|\\[[0-9A-Fa-f:]{2,39}\\])"
@@ -39,7 +41,7 @@ extension TextRule {
         case .label(let maxLength): maxLength
         case .qualifiedName: 253 + 1 + 63
         case .labelValue, .flagName: 63
-        case .address, .className: 253
+        case .address, .className, .objectName, .secretKey: 253
         case .endpoint: 7 + 253 + 1 + 5
         case .webAddress: 8 + 260
         case .url: 2000
@@ -49,5 +51,14 @@ extension TextRule {
         case .version: 63
         case .path: 4095
         }
+    }
+
+    /// As in Kubernetes, a key is not `.` and does not start with `..`.
+    static func isSecretKey(_ text: String) -> Bool {
+        let isPlain = text.allSatisfy { (character: Character) -> Bool in
+            guard character.isASCII else { return false }
+            return character.isLetter || character.isNumber || "._-".contains(character)
+        }
+        return isPlain && !text.isEmpty && text != "." && !text.hasPrefix("..")
     }
 }

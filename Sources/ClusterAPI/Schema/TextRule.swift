@@ -8,6 +8,9 @@ package enum TextRule: Hashable, Sendable {
     case labelValue
     /// The name of a StorageClass or PriorityClass; empty for none.
     case className
+    /// The name of a Secret, PersistentVolumeClaim or ServiceAccount.
+    case objectName
+    case secretKey
     /// The name of a command-line flag, without dashes in front.
     case flagName
     /// An IP address or host name that can be connected to.
@@ -43,6 +46,8 @@ package enum TextRule: Hashable, Sendable {
             "at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or "
                 + "digit"
         case .className: "a class name of lowercase letters, digits, '-' and '.'"
+        case .objectName: "an object name of lowercase letters, digits, '-' and '.'"
+        case .secretKey: "a Secret's key of letters, digits, '-', '_' and '.', such as ca.crt"
         case .flagName: "a flag name without leading dashes, such as max-txn-ops"
         case .address: NetworkAddress.expectation
         case .endpoint: "a member's client URL such as http://127.0.0.1:2379"
@@ -63,6 +68,8 @@ package enum TextRule: Hashable, Sendable {
         case .qualifiedName: TextRule.isQualifiedName(text)
         case .labelValue: text.isEmpty || TextRule.isName(text)
         case .className: text.isEmpty || TextRule.isSubdomain(text)
+        case .objectName: !text.isEmpty && TextRule.isSubdomain(text)
+        case .secretKey: text.count <= maxLength && TextRule.isSecretKey(text)
         case .flagName: TextRule.isLabel(text, maxLength: 63)
         case .address: (try? NetworkAddress(parsing: text)) != nil
         case .endpoint: text.count <= maxLength && TextRule.isEndpoint(normalized(text))

@@ -1,7 +1,7 @@
 extension EtcdCluster {
     static let backupGroups = [
         FieldGroup("spec.backup", "Backup schedule, store and retention."),
-        FieldGroup("spec.backup.store", "Where backups are stored. Set either file or s3."),
+        FieldGroup("spec.backup.store", "Where backups are stored. Set one of file, s3 and pvc."),
         FieldGroup(
             "spec.backup.store.file",
             isAlternative: true,
@@ -250,7 +250,8 @@ extension EtcdCluster {
             .clusterName,
             "Cluster that the backup belongs to, as NAME or NAMESPACE/NAME. Defaults to this "
                 + "cluster. If this operator manages that cluster, the backup is read from that "
-                + "cluster's backup store, and otherwise from this cluster's."
+                + "cluster's backup store; otherwise, and always on Kubernetes, from this "
+                + "cluster's."
         ),
         .text(
             "spec.restore.from.file",
@@ -340,7 +341,8 @@ extension EtcdCluster {
                 "!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) "
                     + "|| has(self.restore.from.cluster) || (has(self.backup) "
                     + "&& has(self.backup.store) "
-                    + "&& (has(self.backup.store.file) || has(self.backup.store.s3)))",
+                    + "&& (has(self.backup.store.file) || has(self.backup.store.s3) "
+                    + "|| has(self.backup.store.pvc)))",
                 says: "restore.from.backup requires backup.store or restore.from.cluster"
             )
         ) { subject in
@@ -378,18 +380,18 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.backup",
                 "!has(self.continuous) || !self.continuous.enabled || (has(self.store) "
-                    + "&& (has(self.store.file) || has(self.store.s3)))",
-                says: "continuous.enabled requires store.file or store.s3"
+                    + "&& (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))",
+                says: "continuous.enabled requires store.file, store.s3 or store.pvc"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
             return backup.continuous.isEnabled && !backup.store.isThere
-                ? "requires a backup store; set spec.backup.store.file.path or "
-                    + "spec.backup.store.s3" : nil
+                ? "requires a backup store; set spec.backup.store.file.path, "
+                    + "spec.backup.store.s3 or spec.backup.store.pvc" : nil
         },
     ]
 
-    static let backupRules: [SpecRule<EtcdCluster>] = backupStoreRules + s3Rules
+    static let backupRules: [SpecRule<EtcdCluster>] = backupStoreRules + s3Rules + workPodRules
 
     private static let backupStoreRules: [SpecRule<EtcdCluster>] = [
         .error(
@@ -398,14 +400,14 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.backup",
                 "!has(self.verify) || self.verify.schedule == '' || (has(self.store) "
-                    + "&& (has(self.store.file) || has(self.store.s3)))",
-                says: "verify.schedule requires store.file or store.s3"
+                    + "&& (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))",
+                says: "verify.schedule requires store.file, store.s3 or store.pvc"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
             return backup.drillSchedule != nil && !backup.store.isThere
-                ? "requires a backup store; set spec.backup.store.file.path or "
-                    + "spec.backup.store.s3" : nil
+                ? "requires a backup store; set spec.backup.store.file.path, "
+                    + "spec.backup.store.s3 or spec.backup.store.pvc" : nil
         },
         .error(
             "spec.backup.store.s3",
@@ -452,14 +454,14 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.backup",
                 "self.schedule == '' || (has(self.store) && (has(self.store.file) || "
-                    + "has(self.store.s3)))",
-                says: "schedule requires store.file or store.s3"
+                    + "has(self.store.s3) || has(self.store.pvc)))",
+                says: "schedule requires store.file, store.s3 or store.pvc"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
             return backup.schedule != nil && !backup.store.isThere
-                ? "requires a backup store; set spec.backup.store.file.path or "
-                    + "spec.backup.store.s3"
+                ? "requires a backup store; set spec.backup.store.file.path, "
+                    + "spec.backup.store.s3 or spec.backup.store.pvc"
                 : nil
         },
         .warning("spec.backup.timeZone", and: "spec.backup.schedule", "spec.backup.verify.schedule")
@@ -481,7 +483,7 @@ extension EtcdCluster {
 
 extension Optional where Wrapped: Hashable {
     /// What is there, or this in its place: a group comes to be with its first field.
-    fileprivate subscript(or new: Wrapped) -> Wrapped {
+    subscript(or new: Wrapped) -> Wrapped {
         get { self ?? new }
         set { self = newValue }
     }
@@ -489,7 +491,7 @@ extension Optional where Wrapped: Hashable {
 
 extension String {
     /// A text that must be there in the end; nil while it is empty.
-    fileprivate var orNil: String? {
+    var orNil: String? {
         get { isEmpty ? nil : self }
         set { self = newValue ?? "" }
     }

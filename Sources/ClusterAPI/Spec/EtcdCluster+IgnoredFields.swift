@@ -15,7 +15,8 @@ extension EtcdCluster {
     private static let retentionPolicy = "spec.backup.retention.policy"
     private static let storePaths = [
         "spec.backup.store", "spec.backup.store.file", "spec.backup.store.file.path",
-        "spec.backup.store.s3", "spec.backup.store.s3.bucket",
+        "spec.backup.store.s3", "spec.backup.store.s3.bucket", "spec.backup.store.pvc",
+        "spec.backup.store.pvc.claimName",
     ]
 
     private static let settingsRules: Rules = [
@@ -83,6 +84,8 @@ extension EtcdCluster {
         needsStore("spec.backup.retention.keepLast"),
         needsStore("spec.backup.retention.window"),
         needsStore("spec.backup.encryption.keyFile"),
+        needsStore("spec.backup.encryption.keySecretRef"),
+        needsStore("spec.backup.serviceAccountName"),
         needsStore("spec.backup.objectives.rpo") { $0.backup.objectives.rpo > .zero },
         needsStore("spec.backup.objectives.rto") { $0.backup.objectives.rto > .zero },
         needsStore("spec.healing.dataLoss.policy") { $0.healing.dataLoss.policy == .automatic },
@@ -116,11 +119,8 @@ extension EtcdCluster {
         },
         needsContinuousBackup("spec.backup.continuous.flushInterval"),
         needsContinuousBackup("spec.backup.continuous.flushSize"),
-        ignored("spec.backup.store.s3.caFile", dependingOn: ["spec.backup.store.s3.endpoint"]) {
-            let endpoint = $0.cluster.spec.backup.store.s3?.endpoint ?? ""
-            guard endpoint.hasPrefix("http://") else { return nil }
-            return unless("spec.backup.store.s3.endpoint", is: "an https URL")
-        },
+        needsHTTPS("spec.backup.store.s3.caFile"),
+        needsHTTPS("spec.backup.store.s3.caSecretRef"),
         ignored(
             "spec.restore.allowOldUsers",
             dependingOn: [
@@ -140,6 +140,14 @@ extension EtcdCluster {
         ignored(path, dependingOn: [defragmentSchedule]) { subject in
             guard subject.cluster.spec.maintenance.defragment.schedule == nil else { return nil }
             return "has no effect without \(defragmentSchedule); set that, or remove this field"
+        }
+    }
+
+    private static func needsHTTPS(_ path: String) -> SpecRule<EtcdCluster> {
+        ignored(path, dependingOn: ["spec.backup.store.s3.endpoint"]) { subject in
+            let endpoint = subject.cluster.spec.backup.store.s3?.endpoint ?? ""
+            guard endpoint.hasPrefix("http://") else { return nil }
+            return unless("spec.backup.store.s3.endpoint", is: "an https URL")
         }
     }
 

@@ -30,6 +30,7 @@ extension EtcdCluster {
         if spec.storage.size != nil { paths.append("spec.storage.size") }
         if spec.storage.storageClassName != nil { paths.append("spec.storage.storageClassName") }
         if !spec.pod.isDefault { paths.append("spec.pod") }
+        paths += workPodPaths
         let message = "applies only on Kubernetes; remove it to run the cluster on this machine"
         return paths.map { FieldRefusal($0, message) }
     }
@@ -72,9 +73,12 @@ extension EtcdCluster {
             let message = "the annotation \(key) is reserved for the operator; remove it"
             refusals.append(FieldRefusal("spec.pod.annotations", message))
         }
-        // Without a store, the other backup fields are already errors or warnings.
-        if spec.backup.store.isThere { notYet("spec.backup", "taking backups") }
-        if spec.restore != nil { notYet("spec.restore", "restoring") }
+        for (path, advice) in backupFilePaths { machineOnly(path, advice) }
+        // No other cluster's store or Secrets are ever used.
+        if spec.restore?.cluster != nil, !spec.backup.store.isThere {
+            let message = "requires spec.backup.store; set it to the store that holds the backup"
+            refusals.append(FieldRefusal("spec.restore.from.cluster", message))
+        }
         return refusals
     }
 

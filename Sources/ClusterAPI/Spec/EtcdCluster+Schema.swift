@@ -2,12 +2,12 @@ extension EtcdCluster {
     /// As far as this version acts on it.
     package static let schema = Schema<EtcdCluster>(
         summary: "EtcdCluster describes the desired and observed state of an etcd cluster.",
-        groups: groups + backupGroups,
+        groups: groups + backupGroups + workPodGroups,
         fields: metadataFields(
             name: maxNameLength,
             "Name of the cluster, unique within its namespace. Members are named <name>-<number>."
         ) + specFields + podFields + backupFields + continuousFields
-            + restoreFields,
+            + workPodFields + restoreFields,
         refusals: refusals,
         rules: rules,
         status: statusFields,
