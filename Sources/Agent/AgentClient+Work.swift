@@ -1,22 +1,32 @@
 package import ClusterAPI
 package import Controller
+import Crypto
+import Hex
 import Machine
 package import Planning
+import Storage
 
 extension AgentClient: WorkConnection {
+    /// Identifies the Kubernetes cluster by its CA, which needs no permission to read. Without it,
+    /// a new cluster does not continue from its store unasked.
+    private static let site: String? = {
+        let path = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt"
+        guard let bytes = try? FileDisk().read(path, maxSize: 1 << 20) else { return nil }
+        var hasher = SHA256()
+        hasher.update(data: bytes)
+        return "kubernetes-" + hexadecimal(hasher.finalize())
+    }()
+
     package func observeWork(
         _ record: ClusterRecord,
         status: ClusterStatus?,
         requests: [EtcdBackup],
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport {
-        let request = AgentRequest.ObserveWork(
-            recipient: recipient,
-            record: record,
-            status: status,
-            requests: requests,
-            epoch: epoch
-        )
+        var request = AgentRequest.ObserveWork(to: recipient, record: record, epoch: epoch)
+        request.status = status
+        request.requests = requests
+        request.site = Self.site
         let body = JSON.encode(request, pretty: false)
         return try await post(body, to: AgentRequest.observeWorkPath, timeout: .seconds(5))
     }
@@ -31,12 +41,7 @@ extension AgentClient: WorkConnection {
             case .readSnapshot, .keepSafetyBackup: .seconds(300)
             default: .seconds(15)
             }
-        let request = AgentRequest.ExecuteWork(
-            recipient: recipient,
-            uid: uid,
-            serial: serial,
-            order: order
-        )
+        let request = AgentRequest.ExecuteWork(order, to: recipient, uid: uid, serial: serial)
         let body = JSON.encode(request, pretty: false)
         return try await post(body, to: AgentRequest.workOrderPath, timeout: timeout)
     }

@@ -90,7 +90,7 @@ package final class AgentDaemon: Sendable {
         await log.value
     }
 
-    private static func text(of path: String) throws(OperatorError) -> String {
+    static func text(of path: String) throws(OperatorError) -> String {
         let bytes = try onDisk { () throws(DiskError) in
             try FileDisk().read(path, maxSize: 1 << 20)
         }

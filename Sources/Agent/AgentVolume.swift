@@ -78,6 +78,10 @@ struct AgentVolume: Sendable {
             let what = "cannot read \(name) at offset \(offset): not in a recovery's snapshot"
             throw OperatorError(.refused, what)
         }
+        return try readChunk(of: name, at: offset)
+    }
+
+    func readChunk(of name: String, at offset: Int64) throws(OperatorError) -> OrderResult {
         let bytes: [UInt8]
         do throws(DiskError) {
             let file = try disk.open("\(directory.path)/\(name)", .read)

@@ -17,7 +17,8 @@ package protocol WorkConnection: Sendable {
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport
 
-    /// - Parameter serial: Greater than that of every order that was sent to this agent before.
+    /// - Parameter serial: Greater than that of every order that was sent to this agent before,
+    ///   with a sequence above 0. Of `startJob`, only the epoch is checked.
     func sendWork(
         _ order: WorkOrder,
         uid: String,
@@ -93,18 +94,38 @@ extension AgentRequest {
     static let observeWorkPath = "/v1/work/observe"
     static let workOrderPath = "/v1/work/order"
 
-    struct ObserveWork: Sendable, Codable {
+    package struct ObserveWork: Sendable, Codable {
         let recipient: Recipient
         let record: ClusterRecord
-        let status: ClusterStatus?
-        let requests: [EtcdBackup]
         let epoch: UInt64
+        package var status: ClusterStatus?
+        package var requests: [EtcdBackup] = []
+        /// Identifies the Kubernetes cluster.
+        package var site: String?
+
+        package init(to recipient: Recipient, record: ClusterRecord, epoch: UInt64) {
+            self.recipient = recipient
+            self.record = record
+            self.epoch = epoch
+        }
     }
 
-    struct ExecuteWork: Sendable, Codable {
+    package struct ExecuteWork: Sendable, Codable {
         let recipient: Recipient
         let uid: String
         let serial: Order.Serial
         let order: WorkOrder
+
+        package init(
+            _ order: WorkOrder,
+            to recipient: Recipient,
+            uid: String,
+            serial: Order.Serial
+        ) {
+            self.recipient = recipient
+            self.uid = uid
+            self.serial = serial
+            self.order = order
+        }
     }
 }

@@ -3,8 +3,8 @@ package import ClusterAPI
 /// What a work Pod mounts for a spec, and the spec as the jobs in that Pod read it.
 ///
 /// The Pod runs `etcd-operator agent --work` with a member's other arguments and variables, and its
-/// own name as `--member`. It sets WRITER_PLACE to "<work PVC name>/<work PVC UID>", and
-/// `stateVariable` to the path of its volume.
+/// own name as `--member`. It sets WRITER_PLACE to "<work PVC name>/<work PVC UID>", and the
+/// variables of `environment`.
 ///
 /// Mount paths contain the names of the Secrets and the claim, so that a Pod that predates an edit
 /// cannot mistake its own mounts for the new ones.
@@ -31,6 +31,17 @@ package struct WorkMounts: Hashable, Sendable {
     /// With files in place of Secrets, and a directory in place of the claim.
     package let localSpec: ClusterSpec
     let copies: [SecretCopy]
+
+    /// Lets the commands that a user runs in the Pod find the cluster, and write temporary files
+    /// although the root is read-only.
+    package static func environment(volume: String, namespace: String) -> [String: String] {
+        [
+            stateVariable: volume, "ETCD_OPERATOR_NAMESPACE": namespace,
+            "TMPDIR": scratchPath(on: volume),
+        ]
+    }
+
+    static func scratchPath(on volume: String) -> String { volume + "/tmp" }
 
     package init(
         _ spec: ClusterSpec,

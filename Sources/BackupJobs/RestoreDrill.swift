@@ -60,6 +60,10 @@ package final class RestoreDrill: Sendable {
         if let record, let launch = record.members.compactMap({ $0.lastGood ?? $0.launch }).last {
             program = try programs.path(of: launch, in: record)
             isEtcd = !launch.isEmbedded
+        } else if programs.path(of: engine).isEmpty {
+            // An etcd that comes from an image has no binary in the work Pod.
+            program = programs.embeddedPath
+            isEtcd = false
         } else {
             program = programs.path(of: engine)
             isEtcd = if case .etcd = engine { true } else { false }

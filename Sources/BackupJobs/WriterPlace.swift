@@ -1,4 +1,5 @@
-import Machine
+package import Controller
+package import Machine
 import Storage
 
 /// Where a writer of backups works, as it stands in the store: to know a copy of the machine or of
@@ -19,10 +20,18 @@ struct WriterPlace: Hashable, CustomStringConvertible {
 
     fileprivate init(_ cluster: ClusterDirectory) {
         let disk = cluster.disk
-        let id = (try? disk.read("/etc/machine-id", maxSize: 256)) ?? []
+        // In a Pod, the Kubernetes cluster stands for the machine and the claim for the folder:
+        // device numbers change when a volume is attached again.
+        let claim = environment("WRITER_PLACE")
+        let idFile = claim == nil ? "/etc/machine-id" : cluster.siteFile
+        let id = (try? disk.read(idFile, maxSize: 256)) ?? []
         machine = String(decoding: id.filter { $0 > 32 }, as: UTF8.self)
-        let status = try? disk.status(cluster.path)
-        folder = "\(status?.device ?? 0) \(status?.inode ?? 0)"
+        if let claim {
+            folder = "claim " + claim.split(separator: " ").joined(separator: "/")
+        } else {
+            let status = try? disk.status(cluster.path)
+            folder = "\(status?.device ?? 0) \(status?.inode ?? 0)"
+        }
         path = cluster.path
     }
 
@@ -36,4 +45,15 @@ struct WriterPlace: Hashable, CustomStringConvertible {
 
 extension ClusterDirectory {
     var writerPlace: WriterPlace { WriterPlace(self) }
+
+    fileprivate var siteFile: String { path + "/site" }
+
+    /// Records which Kubernetes cluster this directory is in, so that a namesake in another one
+    /// does not take this cluster's backups for its own.
+    package func save(site: String) throws(OperatorError) {
+        let bytes = Array(site.utf8)
+        guard (try? disk.read(siteFile, maxSize: 256)) != bytes else { return }
+        try makeFolder(path)
+        try onDisk { () throws(DiskError) in try disk.replace(siteFile, with: bytes) }
+    }
 }

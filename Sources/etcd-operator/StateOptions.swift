@@ -33,7 +33,7 @@ struct StateOptions: ParsableArguments {
 /// Which clusters a command is about.
 struct NamespaceOptions: ParsableArguments {
     @Option(name: .shortAndLong, help: "The namespace to use.")
-    var namespace = ClusterName.defaultNamespace
+    var namespace: String = environment("ETCD_OPERATOR_NAMESPACE") ?? ClusterName.defaultNamespace
 
     func name(_ text: String) -> ClusterName {
         ClusterName(namespace: namespace, name: text)

@@ -4,8 +4,8 @@ import Storage
 /// Reaps the exited processes that this one has inherited as pid 1.
 ///
 /// `waitpid(-1)` would also take the exit statuses that `LocalRuntime` and `ToolRunner` wait for.
-/// Their children are left alone: each runs `etcd-member` and leads its own session.
-package func reapOrphans() {
+/// Their children are left alone: each runs `childName` and leads its own session.
+package func reapOrphans(childName: String = "etcd-member") {
     guard getpid() == 1 else { return }
     // If /proc cannot be listed, the process scan reports that.
     let names = (try? FileDisk().list("/proc")) ?? []
@@ -16,7 +16,7 @@ package func reapOrphans() {
         // State, parent, process group, session.
         let fields = line[line.index(after: end)...].split(separator: " ")
         guard fields.count > 3, fields[0] == "Z", fields[1] == "1" else { continue }
-        if line[...end].hasSuffix("(etcd-member)"), Int32(fields[3]) == id { continue }
+        if line[...end].hasSuffix("(\(childName))"), Int32(fields[3]) == id { continue }
         _ = waitpid(id, nil, WNOHANG)
     }
 }

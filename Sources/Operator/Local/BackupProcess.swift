@@ -1,13 +1,13 @@
 import BackupJobs
 package import ClusterAPI
-import Controller
-import Machine
-import Planning
+package import Controller
+package import Machine
+package import Planning
 import Synchronization
 
 /// Runs each job as a child process, `etcd-operator backup`. A hung store or a large database
 /// cannot stall the operator, and a job finishes even if the operator exits.
-struct BackupProcess: BackupWork {
+package struct BackupProcess: BackupWork {
     let cluster: ClusterDirectory
     let stateDirectory: String
     let memberBinary: String
@@ -18,15 +18,27 @@ struct BackupProcess: BackupWork {
         let process = Mutex<ToolProcess?>(nil)
     }
 
-    func cancelFetch() async {
+    package init(
+        cluster: ClusterDirectory,
+        stateDirectory: String,
+        memberBinary: String,
+        events: FileEvents
+    ) {
+        self.cluster = cluster
+        self.stateDirectory = stateDirectory
+        self.memberBinary = memberBinary
+        self.events = events
+    }
+
+    package func cancelFetch() async {
         fetching.process.withLock { $0?.kill() }
     }
 
-    func dropFetchedSnapshot() async throws(OperatorError) {
+    package func dropFetchedSnapshot() async throws(OperatorError) {
         try cluster.dropPreparedRestore()
     }
 
-    func run(_ job: BackgroundJob) async throws(OperatorError) {
+    package func run(_ job: BackgroundJob) async throws(OperatorError) {
         switch job {
         case .take(let order):
             let request = order.request.map { ["--request", $0] } ?? []

@@ -22,6 +22,7 @@ struct AgentCommand: AsyncParsableCommand {
     @Option(help: "The member's name.") var member: String
     @Option(help: "Where the member's volume is mounted.") var volume: String
     @Option(help: "A directory with ca.crt, tls.crt and tls.key.") var certificates: String
+    @Flag(help: "Run the cluster's backup jobs instead of a member.") var work = false
     @Option(help: "An etcd binary to run instead of etcd-member.") var etcd: String?
     @Option(help: "The version that --etcd must report.") var etcdVersion: String?
     @Flag(help: "Check the version of --etcd, and exit.") var checkEtcd = false
@@ -52,6 +53,11 @@ struct AgentCommand: AsyncParsableCommand {
             podIP: podIP
         )
         let logger = Logger(label: "agent") { StreamLogHandler(label: $0, stream: LogStream()) }
+        if work {
+            let daemon = try WorkDaemon(identity, volume: volume, logger: logger)
+            try await daemon.run(certificates: certificates) { await interruption.first() }
+            return
+        }
         let daemon = try AgentDaemon(identity, volume: volume, etcd: binary, logger: logger) {
             bytes in
             _ = Terminal.standardOutput.write(bytes: bytes)

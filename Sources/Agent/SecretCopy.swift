@@ -1,0 +1,62 @@
+import ClusterAPI
+import Controller
+import Machine
+import Storage
+
+/// A private copy of a mounted Secret's key. Jobs refuse a secret file that other users can read,
+/// and the kubelet makes a mounted one readable by the Pod's group.
+struct SecretCopy: Hashable, Sendable {
+    let reference: ClusterSpec.Backup.SecretRef
+    let mountPath: String
+    let path: String
+
+    /// Writes the copy if the Secret has changed, and deletes it if the key is gone.
+    func update(on disk: any Disk) throws(OperatorError) {
+        let wanted: [UInt8]
+        do throws(OperatorError) {
+            wanted = try content(on: disk)
+        } catch {
+            if error.code == .notFound {
+                try onDisk { () throws(DiskError) in try disk.removeAll(path) }
+            }
+            throw error
+        }
+        try onDisk { () throws(DiskError) in
+            if try disk.status(path) != nil, try disk.read(path, maxSize: 1 << 20) == wanted {
+                return
+            }
+            try disk.createDirectory(path.parent)
+            try disk.replace(path, with: wanted)
+        }
+    }
+
+    private func content(on disk: any Disk) throws(OperatorError) -> [UInt8] {
+        if let key = reference.key { return try value(of: key, on: disk) }
+        var keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]
+        let token = try onDisk { () throws(DiskError) in
+            try disk.status(mountPath + "/AWS_SESSION_TOKEN")
+        }
+        if token != nil { keys.append("AWS_SESSION_TOKEN") }
+        var profile = "[default]\n"
+        for key in keys {
+            let text = String(decoding: try value(of: key, on: disk), as: UTF8.self)
+            // A value that was made with `echo` ends in a newline.
+            let word = text.filter { !$0.isWhitespace }
+            profile += "\(key.lowercased()) = \(word)\n"
+        }
+        return Array(profile.utf8)
+    }
+
+    private func value(of key: String, on disk: any Disk) throws(OperatorError) -> [UInt8] {
+        do throws(DiskError) {
+            return try disk.read("\(mountPath)/\(key)", maxSize: 1 << 20)
+        } catch {
+            guard error.kind == .notFound else { throw OperatorError(state: error) }
+            throw OperatorError(
+                .notFound,
+                "Secret \(reference.name) does not exist or has no key \(key)",
+                remedy: "create it in the cluster's namespace, or correct spec.backup"
+            )
+        }
+    }
+}

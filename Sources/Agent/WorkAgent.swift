@@ -1,0 +1,221 @@
+import BackupJobs
+import ClusterAPI
+package import Controller
+package import Logging
+package import Machine
+import Planning
+import Storage
+import Synchronization
+
+/// Runs a cluster's backup jobs on the work volume, as the operator orders. Its methods may block
+/// on the volume.
+package final class WorkAgent: Sendable {
+    private struct State: Sendable {
+        /// When an operator last called, the agent started, or it resumed the delta log.
+        var lastActivity: Duration
+        /// Nil until an operator has sent a record to this process.
+        var mounts: WorkMounts?
+        /// Why the jobs' record is out of date.
+        var saveFailure: OperatorError?
+    }
+
+    /// How long operators must be silent before the agent resumes the delta log unasked.
+    private static let silence = Duration.seconds(30)
+
+    let identity: AgentIdentity
+    let logger: Logger
+    private let volume: WorkVolume
+    private let work: any BackupWork
+    private let jobs: WorkJobs
+    private let clocks: Clocks
+    /// Held while a request is admitted, and while the record or a Secret's copy is written.
+    private let ledger: Mutex<OrderLedger>
+    /// Held while the received snapshot is used, which can take minutes.
+    private let receiving = Mutex(())
+    /// Never held during I/O.
+    private let state: Mutex<State>
+
+    package init(
+        _ identity: AgentIdentity,
+        volume root: StateDirectory,
+        work: any BackupWork,
+        clocks: Clocks,
+        logger: Logger
+    ) {
+        self.identity = identity
+        self.work = work
+        self.clocks = clocks
+        self.logger = logger
+        volume = WorkVolume(directory: root.cluster(identity.cluster))
+        jobs = WorkJobs(logger: logger)
+        ledger = Mutex(OrderLedger(volume: root.root, disk: root.disk, logger: logger))
+        state = Mutex(State(lastActivity: clocks.monotonicNow()))
+    }
+
+    // MARK: - Requests
+
+    package func observe(_ request: AgentRequest.ObserveWork) throws(OperatorError) -> WorkReport {
+        let mounts = WorkMounts(request.record.accepted.spec)
+        try ledger.withLock { ledger throws(OperatorError) in
+            try accept(request.recipient, uid: request.record.uid)
+            try admit(epoch: request.epoch, &ledger)
+            store(request, mounts)
+        }
+        // Results are read before the files, so that a report with a result has its effects.
+        var report = jobs.report()
+        try volume.describe(mounts.localSpec.backup, in: &report)
+        do throws(OperatorError) {
+            try prepareJobs()
+        } catch {
+            report.problem = error.description
+            report.backups?.failure = error.description
+        }
+        return report
+    }
+
+    package func execute(
+        _ request: AgentRequest.ExecuteWork
+    ) async throws(OperatorError) -> OrderResult {
+        try ledger.withLock { ledger throws(OperatorError) in
+            try accept(request.recipient, uid: request.uid)
+            try admit(epoch: request.serial.epoch, &ledger)
+            // Jobs are started concurrently, so their orders may overtake each other.
+            if case .startJob = request.order { return }
+            try ledger.admit(request.serial)
+        }
+        var result = OrderResult()
+        switch request.order {
+        case .startJob(let job):
+            guard state.withLock({ $0.mounts != nil }) else {
+                throw OperatorError(.refused, "\(identity.member) has not received the record yet")
+            }
+            result.job = try start(job)
+        case .cancelFetch:
+            await work.cancelFetch()
+        case .dropFetchedSnapshot:
+            try await work.dropFetchedSnapshot()
+        case .readSnapshot(let path, let offset):
+            result = try volume.readFetchedSnapshot(path, at: offset)
+        case .writeSnapshot(let chunk, let offset):
+            try receiving.withLock { _ throws(OperatorError) in
+                try volume.writeSnapshot(chunk, at: offset)
+            }
+        case .keepSafetyBackup(let record, let sha256):
+            try receiving.withLock { _ throws(OperatorError) in
+                try volume.keepSafetyBackup(of: record, sha256: sha256)
+            }
+        case .clearFetchedSnapshot:
+            try volume.clearFetchedSnapshot()
+        }
+        return result
+    }
+
+    /// Throws if a request is for another agent or another cluster.
+    private func accept(_ recipient: AgentRequest.Recipient, uid: String) throws(OperatorError) {
+        guard recipient.member == identity.member, recipient.podUID == identity.podUID else {
+            throw OperatorError(
+                .refused,
+                "a request for \(recipient.member) in Pod \(recipient.podUID) reached "
+                    + "\(identity.member) in Pod \(identity.podUID)"
+            )
+        }
+        if let owner = volume.record?.uid, owner != uid {
+            throw OperatorError(
+                .foreign,
+                "the volume of \(identity.member) belongs to the cluster with uid \(owner), "
+                    + "not \(uid)"
+            )
+        }
+        let now = clocks.monotonicNow()
+        state.withLock { $0.lastActivity = now }
+    }
+
+    private func admit(epoch: UInt64, _ ledger: inout OrderLedger) throws(OperatorError) {
+        if epoch != ledger.newest?.epoch {
+            try ledger.admit(Order.Serial(epoch: epoch, sequence: 0))
+        }
+        // On a full volume, only orders and jobs can free space.
+        logFailure("cannot save the epoch") { () throws(OperatorError) in try ledger.saveEpoch() }
+    }
+
+    /// Failures do not fail the request: the report matters most when the volume is full.
+    private func store(_ request: AgentRequest.ObserveWork, _ mounts: WorkMounts) {
+        var failure: OperatorError?
+        do throws(OperatorError) {
+            if let site = request.site { try volume.directory.save(site: site) }
+            try volume.save(request.record, spec: mounts.localSpec)
+        } catch {
+            failure = error
+        }
+        state.withLock { state in
+            state.mounts = mounts
+            state.saveFailure = failure
+        }
+        logFailure("cannot save the status") { () throws(OperatorError) in
+            try volume.save(request.status, requests: request.requests)
+        }
+    }
+
+    private func logFailure(_ what: String, of body: () throws(OperatorError) -> Void) {
+        do throws(OperatorError) {
+            try body()
+        } catch {
+            logger.warning("\(what)", metadata: ["error": "\(error)"])
+        }
+    }
+
+    // MARK: - Jobs
+
+    /// Updates the copies of the Secrets. Throws if a job would lack one, or read a stale record.
+    private func prepareJobs() throws(OperatorError) {
+        try ledger.withLock { _ throws(OperatorError) in
+            let known = state.withLock { $0 }
+            if let failure = known.saveFailure { throw failure }
+            let copies: [SecretCopy] = known.mounts?.copies ?? []
+            for copy in copies { try copy.update(on: volume.directory.disk) }
+        }
+    }
+
+    private func start(_ job: BackgroundJob) throws(OperatorError) -> WorkReport.Job {
+        try prepareJobs()
+        return try jobs.start(job) { await self.run(job) }
+    }
+
+    private func run(_ job: BackgroundJob) async -> OperatorError? {
+        do throws(OperatorError) {
+            try createStoreDirectory()
+            try await work.run(job)
+            return nil
+        } catch {
+            return error
+        }
+    }
+
+    /// A folder store creates only the last component of its path. The claim's volume may hang, so
+    /// no request touches it.
+    private func createStoreDirectory() throws(OperatorError) {
+        let mounts = state.withLock { $0.mounts }
+        guard let claim = mounts?.claim, let folder = mounts?.localSpec.backup.store.folder else {
+            return
+        }
+        guard volume.directory.isFolder(claim.mountPath) else {
+            let what = "PersistentVolumeClaim \(claim.name) is not mounted in \(identity.member)"
+            throw OperatorError(.store, what)
+        }
+        try volume.directory.makeFolder(folder)
+    }
+
+    /// While no operator is in contact, follows rotated Secrets and restarts the delta log, which
+    /// exits when no member serves for a few seconds.
+    package func resumeIfUnattended() throws(OperatorError) {
+        let now = clocks.monotonicNow()
+        let isDue = state.withLock { state -> Bool in
+            guard now - state.lastActivity >= Self.silence else { return false }
+            state.lastActivity = now
+            return true
+        }
+        guard isDue else { return }
+        try prepareJobs()
+        if volume.canResumeDeltaLog() { _ = try start(.writeDeltaLog) }
+    }
+}

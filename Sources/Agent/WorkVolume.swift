@@ -1,0 +1,133 @@
+import BackupJobs
+import ClusterAPI
+import Controller
+import Machine
+import Planning
+import Storage
+
+/// A work Pod's volume, laid out as a state directory with one cluster and no member.
+struct WorkVolume: Sendable {
+    let directory: ClusterDirectory
+
+    private var disk: any Disk { directory.disk }
+    private var snapshots: AgentVolume { AgentVolume(directory: directory, member: "") }
+    private var safetyFolder: String { directory.backups.path + "/safety" }
+
+    /// Nil if there is none. A damaged record counts as none, since the operator sends it again.
+    var record: ClusterRecord? { try? directory.record() }
+
+    /// Saves a record as the jobs must read it.
+    func save(_ record: ClusterRecord, spec: ClusterSpec) throws(OperatorError) {
+        var local = record
+        local.accepted.spec = spec
+        // Without launches, only this tells a restore that authentication would be dropped.
+        if record.hasEmbeddedMembers, !spec.isEmbedded {
+            local.accepted.spec.engine = ClusterSpec().engine
+        }
+        // A launch names an image, which a job would take for a pinned binary.
+        for index in local.members.indices {
+            local.members[index].launch = nil
+            local.members[index].next = nil
+            local.members[index].lastGood = nil
+        }
+        if local != self.record { try directory.save(local) }
+    }
+
+    /// Saves what only the commands that a user runs in the Pod read.
+    func save(_ status: ClusterStatus?, requests: [EtcdBackup]) throws(OperatorError) {
+        if let status, status != (try? directory.status()) { try directory.save(status) }
+        try directory.save(requests: requests)
+    }
+
+    /// Adds what the jobs have recorded.
+    func describe(_ spec: ClusterSpec.Backup, in report: inout WorkReport) throws(OperatorError) {
+        // A fetch records its result before it releases its lock.
+        report.fetchProgress = directory.restorePlace.underWay()
+        report.prepared = directory.preparedRestore()
+        report.backups = directory.observedBackups(spec)
+        report.lastBackup = directory.backups.last
+        report.pruneWarning = directory.backups.pruneWarning
+        report.lastDrill = directory.backups.drill
+        report.unstoredSafetyBackups = try unstoredSafetyBackups()
+    }
+
+    /// The planner's conditions for starting the delta log, as far as this volume shows them. A log
+    /// that has never run is left to the planner.
+    func canResumeDeltaLog() -> Bool {
+        guard let record, record.phase == .bootstrapped, record.desired == .up,
+            record.recovery == nil
+        else { return false }
+        let spec = record.accepted.spec
+        guard spec.backup.continuous.isEnabled, !spec.paused,
+            let seen = directory.observedBackups(spec.backup), let log = seen.log
+        else { return false }
+        guard !seen.isFollowed, seen.logLoss == nil, log.isAstray != true else { return false }
+        let needsFullBackup = log.needsFull != nil && log.need != seen.answered
+        return log.incarnation == record.incarnation && !needsFullBackup
+    }
+
+    // MARK: - Snapshots
+
+    func readFetchedSnapshot(_ name: String, at offset: Int64) throws(OperatorError) -> OrderResult
+    {
+        let parts = name.split(separator: "/")
+        guard parts.count == 2, parts[0] == "restore", parts[1].hasPrefix("snapshot"), offset >= 0
+        else {
+            let what = "cannot read \(name) at offset \(offset): not in a fetched snapshot"
+            throw OperatorError(.refused, what)
+        }
+        guard try exists("\(directory.path)/\(name)") else {
+            throw OperatorError(.notFound, "the work volume lacks the fetched snapshot \(name)")
+        }
+        return try snapshots.readChunk(of: name, at: offset)
+    }
+
+    func clearFetchedSnapshot() throws(OperatorError) {
+        try onDisk { () throws(DiskError) in try disk.removeAll(directory.path + "/restore") }
+    }
+
+    func writeSnapshot(_ chunk: SnapshotChunk, at offset: Int64) throws(OperatorError) {
+        try snapshots.writeSnapshot(chunk, at: offset)
+    }
+
+    func keepSafetyBackup(of record: ClusterRecord, sha256: String) throws(OperatorError) {
+        guard let recovery = record.recovery, let restore = recovery.restore,
+            recovery.source != nil, recovery.salvaged != nil
+        else {
+            throw OperatorError(.refused, "cannot keep a safety backup: no restore has made one")
+        }
+        let name = AgentVolume.receivedSnapshot
+        let path = "\(directory.path)/\(name)"
+        guard try exists(path) else {
+            guard try unstoredSafetyBackups().contains(restore.id) else {
+                let what = "the work volume has not received the safety backup of \(restore.id)"
+                throw OperatorError(.notFound, what)
+            }
+            // The attempt that moved it may have died before this.
+            return try onDisk { () throws(DiskError) in try disk.syncDirectory(safetyFolder) }
+        }
+        guard try snapshots.sha256(of: name) == sha256 else {
+            throw OperatorError(.state, "the safety backup changed on its way to the work volume")
+        }
+        try onDisk { () throws(DiskError) in
+            let file = try disk.open(path, .write)
+            defer { file.close() }
+            try file.sync()
+        }
+        var received = record
+        received.recovery?.salvaged?.snapshot = name
+        try directory.keepSafetyBackup(of: received)
+    }
+
+    private func unstoredSafetyBackups() throws(OperatorError) -> [String] {
+        guard try exists(safetyFolder) else { return [] }
+        let names = try onDisk { () throws(DiskError) in try disk.list(safetyFolder) }
+        let ids: [String] = names.filter { $0.hasSuffix(".db") }.map { String($0.dropLast(3)) }
+        return ids.filter { names.contains($0 + ".json") }.sorted()
+    }
+
+    private func exists(_ path: String) throws(OperatorError) -> Bool {
+        let status = try onDisk { () throws(DiskError) in try disk.status(path) }
+        return status != nil
+    }
+}

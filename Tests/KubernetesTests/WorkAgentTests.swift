@@ -1,0 +1,180 @@
+import Agent
+import ClusterAPI
+import Controller
+import Logging
+import Machine
+import Planning
+import Storage
+import StorageDoubles
+import Testing
+
+/// Jobs that fail once `mayEnd` is open.
+private final class HeldWork: BackupWork {
+    let mayEnd = Latch()
+
+    func run(_ job: BackgroundJob) async throws(OperatorError) {
+        await mayEnd.wait()
+        throw OperatorError(.store, "the store is full")
+    }
+
+    func cancelFetch() async {}
+    func dropFetchedSnapshot() async throws(OperatorError) {}
+}
+
+@Suite struct WorkAgentTests {
+    private static let path = "/volume/clusters/default/orders"
+    /// Of "abc".
+    private static let sha256 = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
+
+    private let disk: MemoryDisk
+    private let work: HeldWork
+    private let root: StateDirectory
+    private let agent: WorkAgent
+    private let recipient = AgentRequest.Recipient(member: "orders-work", podUID: "pod")
+
+    init() throws {
+        let disk = MemoryDisk()
+        try disk.createDirectory("/volume")
+        let work = HeldWork()
+        let root = try StateDirectory(volume: "/volume", on: disk)
+        let cluster = ClusterName(name: "orders")
+        self.disk = disk
+        self.work = work
+        self.root = root
+        agent = WorkAgent(
+            AgentIdentity(cluster: cluster, member: "orders-work", podUID: "pod", podIP: "::1"),
+            volume: root,
+            work: work,
+            clocks: .machine,
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        )
+    }
+
+    private func record(uid: String = "aa") -> ClusterRecord {
+        ClusterRecord(
+            cluster: EtcdCluster(metadata: Metadata(name: "orders")),
+            uid: uid,
+            token: "orders-aa",
+            slots: [ClusterRecord.Slot(member: "orders-0", domain: "orders-peers.default.svc")],
+            source: "test"
+        )
+    }
+
+    @discardableResult
+    private func observe(_ record: ClusterRecord, epoch: UInt64 = 2) throws -> WorkReport {
+        try agent.observe(AgentRequest.ObserveWork(to: recipient, record: record, epoch: epoch))
+    }
+
+    @discardableResult
+    private func send(_ order: WorkOrder, _ sequence: UInt64) async throws -> OrderResult {
+        let serial = Order.Serial(epoch: 2, sequence: sequence)
+        let request = AgentRequest.ExecuteWork(order, to: recipient, uid: "aa", serial: serial)
+        return try await agent.execute(request)
+    }
+
+    @Test func `a claim becomes a directory below its mount`() {
+        var pvc = ClusterSpec.Backup.PVC()
+        pvc.claimName = "backups"
+        pvc.path = "/a/b/"
+        var spec = ClusterSpec()
+        spec.backup.store.pvc = pvc
+        let mounts = WorkMounts(spec)
+        #expect(mounts.claim?.mountPath == "/mnt/backups")
+        #expect(mounts.localSpec.backup.store.folder == "/mnt/backups/a/b")
+        #expect(mounts.localSpec.backup.store.pvc == nil)
+    }
+
+    @Test func `no job starts until the Secret has its keys`() async throws {
+        var secret = ClusterSpec.Backup.SecretRef()
+        secret.name = "s3"
+        var s3 = ClusterSpec.Backup.S3()
+        s3.bucket = "a"
+        s3.region = "b"
+        s3.credentialsSecretRef = secret
+        var declared = record()
+        declared.accepted.spec.backup.store.s3 = s3
+        let problem = try observe(declared).problem
+        #expect(problem?.contains("AWS_ACCESS_KEY_ID") == true)
+        await #expect(throws: OperatorError.self) { try await send(.startJob(job: .drill), 1) }
+
+        let mount = WorkMounts.secretsPath + "/s3"
+        try disk.createDirectory(mount)
+        try disk.replace(mount + "/AWS_ACCESS_KEY_ID", with: Array("id\n".utf8))
+        try disk.replace(mount + "/AWS_SECRET_ACCESS_KEY", with: Array("key".utf8))
+        #expect(try observe(declared).problem == nil)
+        let stored = try root.cluster(declared.cluster).record()
+        let file = try #require(stored?.accepted.spec.backup.store.s3?.credentialsFile)
+        let text = String(decoding: try disk.read(file), as: UTF8.self)
+        #expect(text == "[default]\naws_access_key_id = id\naws_secret_access_key = key\n")
+    }
+
+    @Test func `jobs see no image as a member's binary`() throws {
+        var declared = record()
+        declared.members[0].launch = LaunchRecord(program: "image:1", sha256: "a", arguments: [])
+        try observe(declared)
+        let stored = try #require(try root.cluster(declared.cluster).record())
+        #expect(stored.members[0].launch == nil)
+    }
+
+    @Test func `an earlier operator and another cluster are refused`() async throws {
+        try observe(record(), epoch: 3)
+        #expect(throws: OperatorError.self) { try observe(record(), epoch: 2) }
+        #expect(throws: OperatorError.self) { try observe(record(uid: "bb"), epoch: 3) }
+        await #expect(throws: OperatorError.self) { try await send(.startJob(job: .drill), 9) }
+    }
+
+    @Test(.timeLimit(.minutes(1))) func `a job runs once and leaves its result`() async throws {
+        try observe(record())
+        let first = try await send(.startJob(job: .checkStore), 2).required(\.job)
+        let second = try await send(.startJob(job: .checkStore), 1).job
+        #expect(second == first)
+        let other = WorkOrder.startJob(job: .take(BackupOrder("due")))
+        await #expect(throws: OperatorError.self) { try await send(other, 3) }
+        var report = try observe(record())
+        #expect(report.running == [first])
+        work.mayEnd.open()
+        while report.results.isEmpty {
+            try await Task.sleep(for: .milliseconds(5))
+            report = try observe(record())
+        }
+        #expect(report.results.first?.failure?.code == .store)
+        #expect(report.running.isEmpty)
+    }
+
+    @Test func `a safety backup is kept only with its hash, and repeatably`() async throws {
+        var restore = ClusterSpec.Restore()
+        restore.id = "undo"
+        let time = Timestamp(seconds: 0, nanoseconds: 0)
+        var recovery = Recovery(why: "test", at: time)
+        recovery.restore = PreparedRestore(restore, tried: time)
+        recovery.salvaged = Recovery.Salvaged(snapshot: "a", hasHash: true, revision: 5, bump: 0)
+        recovery.source = Recovery.Source(
+            survivor: "orders-0",
+            lastTerm: 1,
+            lastIndex: 1,
+            undecided: 0,
+            token: "a"
+        )
+        var restoring = record()
+        restoring.recovery = recovery
+        let keep = WorkOrder.keepSafetyBackup(record: restoring, sha256: Self.sha256)
+        try observe(record())
+        await #expect(throws: OperatorError.self) { try await send(keep, 1) }
+        try await send(.writeSnapshot(chunk: SnapshotChunk(Array("ab".utf8)), offset: 0), 2)
+        await #expect(throws: OperatorError.self) { try await send(keep, 3) }
+        try await send(.writeSnapshot(chunk: SnapshotChunk(Array("c".utf8)), offset: 2), 4)
+        try await send(keep, 5)
+        try await send(keep, 6)
+        #expect(try observe(record()).unstoredSafetyBackups == ["undo"])
+    }
+
+    @Test func `only a fetched snapshot can be read`() async throws {
+        try observe(record())
+        try disk.createDirectory(Self.path + "/restore")
+        try disk.replace(Self.path + "/restore/snapshot-1.db", with: Array("abc".utf8))
+        let result = try await send(.readSnapshot(path: "restore/snapshot-1.db", offset: 0), 1)
+        #expect(result.sha256 == Self.sha256)
+        let other = WorkOrder.readSnapshot(path: "cluster.json", offset: 0)
+        await #expect(throws: OperatorError.self) { try await send(other, 2) }
+    }
+}
