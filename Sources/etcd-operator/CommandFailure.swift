@@ -58,7 +58,7 @@ extension EtcdOperator {
         case let failure as OperatorError: leave(with: CommandFailure(failure))
         default: break
         }
-        let message = fullMessage(for: error)
+        let message = Invocation.root.fullMessage(for: error)
         switch exitCode(for: error) {
         case .success:
             print(message)

@@ -9,11 +9,18 @@ import ClusterAPI
 enum Invocation {
     private static let shortFlags = "Awp"
     private static let shortOptions = "nolf"
-    private static let longOptions = [
-        "--namespace", "--state-dir", "--output", "--selector", "--filename",
-    ]
+    private static let longOptions: [String] =
+        Plugin.isInvoked
+        ? ["--namespace", "--context", "--kubeconfig", "--output"]
+        : ["--namespace", "--state-dir", "--output", "--selector", "--filename"]
     /// ArgumentParser handles these itself.
     private static let builtIn = ["help", "-h", "--help", "--version", "--", "---completion"]
+
+    /// The command tree, which the program's name selects.
+    static var root: any ParsableCommand.Type {
+        if Plugin.isInvoked { return Plugin.self }
+        return EtcdOperator.self
+    }
 
     static func parse(_ words: [String]) throws -> any ParsableCommand {
         let (verbs, arguments) = try separateVerbs(words)
@@ -23,19 +30,19 @@ enum Invocation {
         for word in options { rewritten += separateValue(word, flags: flags) }
         rewritten += arguments.dropFirst(options.count)
         // A line that is valid as typed keeps its meaning: `-nw shop` is `-n shop -w`.
-        if rewritten != words, let command = try? EtcdOperator.parseAsRoot(words),
+        if rewritten != words, let command = try? root.parseAsRoot(words),
             type(of: command)._commandName != "help"
         {
             return command
         }
-        return try EtcdOperator.parseAsRoot(rewritten)
+        return try root.parseAsRoot(rewritten)
     }
 
     /// The words that name the command, and all other words in their order.
     private static func separateVerbs(
         _ words: [String]
     ) throws -> (verbs: [String], arguments: [String]) {
-        var commands = EtcdOperator.configuration.subcommands
+        var commands = root.configuration.subcommands
         var verbs: [String] = []
         var options: [String] = []
         var rest = words[...]
@@ -95,7 +102,7 @@ enum Invocation {
             names.append(command._commandName)
         }
         let completed = names.first { word.count > 1 && $0.hasPrefix(word) }
-        let parent = (["etcd-operator"] + verbs).joined(separator: " ")
+        let parent = ([root._commandName] + verbs).joined(separator: " ")
         var remedy = "run `\(parent) --help` to list commands"
         if let near = Suggestion.nearest(to: word, among: names) ?? completed {
             remedy = "did you mean \"\(near)\"?"

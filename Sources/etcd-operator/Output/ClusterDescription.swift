@@ -6,13 +6,14 @@ import Planning
 struct ClusterDescription {
     let cluster: EtcdCluster
     let events: [Event]
-    let watcher: OperatorPresence
+    /// Nil on Kubernetes, which has no process IDs or port slots to show.
+    let watcher: OperatorPresence?
     private let layout: Layout
     /// Events shown; `events` has them all.
     private let maxEvents = 12
 
     /// - Parameter width: That of the screen, if somebody looks at one.
-    init(_ cluster: EtcdCluster, events: [Event], watcher: OperatorPresence, width: Int?) {
+    init(_ cluster: EtcdCluster, events: [Event], watcher: OperatorPresence?, width: Int?) {
         self.cluster = cluster
         self.events = events
         self.watcher = watcher
@@ -29,6 +30,7 @@ struct ClusterDescription {
 
     private var heading: String {
         let status = cluster.status
+        let presence: String = watcher.map { layout.pair("Operator", $0.description) } ?? ""
         return [
             layout.pair("Name", cluster.metadata.name),
             layout.pair("Namespace", cluster.metadata.namespace),
@@ -45,7 +47,7 @@ struct ClusterDescription {
             layout.pair("DB size", status?.dbSize.map { Quantity(bytes: $0).rounded } ?? ""),
             layout.pair("Generation", cluster.generations),
             layout.pair("Last change", status.map { "\($0.updated)" } ?? "never"),
-            layout.pair("Operator", watcher.description),
+            presence,
             layout.pair("Endpoints", status?.endpoints ?? []),
         ].joined()
     }
@@ -72,6 +74,8 @@ struct ClusterDescription {
         let since = Timestamp(seconds: member.since.seconds)
         let process = member.processID.map { "process \($0)" } ?? "no process"
         let restarts = counted(member.restarts, "restart")
+        let activity: String = watcher == nil ? restarts : "\(process), \(restarts)"
+        let slot: String = watcher == nil ? "" : ", port slot \(member.slot)"
         var facts = ["revision \(member.revision.map { "\($0)" } ?? "unknown")"]
         if let size = member.dbSize { facts.append(Quantity(bytes: size).rounded) }
         if let version = member.version { facts.append("version \(version)") }
@@ -80,9 +84,9 @@ struct ClusterDescription {
                 "State",
                 "\(member.role.rawValue), \(member.health.rawValue) since \(since)"
             ),
-            inner.pair("Process", "\(process), \(restarts)"),
+            inner.pair("Process", activity),
             inner.pair("Data", facts.joined(separator: ", ")),
-            inner.pair("ID", "\(member.id ?? "unknown"), port slot \(member.slot)"),
+            inner.pair("ID", "\(member.id ?? "unknown")\(slot)"),
             inner.pair("Client URL", member.clientURL),
             inner.pair("Peer URL", member.peerURL),
         ]
@@ -162,9 +166,9 @@ struct ClusterDescription {
             table.add([time, event.type.rawValue, event.reason, event.repeated])
         }
         let older = events.count - min(events.count, maxEvents)
+        let command = watcher == nil ? "kubectl events --for etcdcluster/" : "etcd-operator events "
         let more =
-            older == 0
-            ? "" : "\(older) older not shown; see etcd-operator events \(cluster.name.argument)\n"
+            older == 0 ? "" : "\(older) older not shown; see \(command)\(cluster.name.argument)\n"
         return layout.section("Events", table.text(within: layout.inner.width) + more)
     }
 

@@ -6,6 +6,8 @@ struct PlanReport: Hashable {
     let cluster: EtcdCluster
     /// The operator at work, if there is one.
     let operatorID: Int32?
+    /// False on Kubernetes, where it is unknown whether an operator is running.
+    var isLocal = true
 
     private var plan: PlanStatus? { cluster.status?.plan }
 
@@ -33,7 +35,7 @@ struct PlanReport: Hashable {
         heading += plan?.text(layout) ?? layout.pair("Next", "unknown: not reconciled yet")
         let change = status.map { "\($0.updated)" } ?? "never"
         let author = operatorID.map { "operator process \($0)" } ?? "no operator is running"
-        heading += layout.pair("Last change", "\(change) (\(author))")
+        heading += layout.pair("Last change", isLocal ? "\(change) (\(author))" : change)
         var sections = [heading]
         if !conditions.isEmpty {
             sections.append(layout.section("Abnormal conditions", Table(conditions)))
@@ -76,7 +78,7 @@ extension PlanReport: Printable {
         let generation: Int64
         let observedGeneration: Int64
         let updated: Timestamp?
-        let operatorRunning: Bool
+        let operatorRunning: Bool?
         let plan: PlanStatus?
         let conditions: [Condition]
         let members: [MemberStatus]
@@ -92,7 +94,7 @@ extension PlanReport: Printable {
                 generation: cluster.metadata.generation,
                 observedGeneration: cluster.status?.observedGeneration ?? 0,
                 updated: cluster.status?.updated,
-                operatorRunning: operatorID != nil,
+                operatorRunning: isLocal ? (operatorID != nil) : nil,
                 plan: plan,
                 conditions: conditions,
                 members: members

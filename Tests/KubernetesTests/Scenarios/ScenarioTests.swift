@@ -38,6 +38,7 @@ struct ScenarioTests {
                 let victims = Array(try await cluster.followers().prefix(1))
                 try await replaceVolumes(of: victims, in: cluster)
             }
+            try await cluster.step("kubectl plugin") { try await cluster.checkPlugin() }
             try await cluster.step("delete and apply again") { try await reapply(cluster) }
             try await cluster.step("helm upgrade") { try await upgradeOperator(cluster) }
             try await cluster.step("report a missing storage class") {

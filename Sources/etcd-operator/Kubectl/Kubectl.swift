@@ -1,0 +1,76 @@
+import ArgumentParser
+import ClusterAPI
+import Glibc
+import KubernetesAPI
+
+/// The options that are passed on to kubectl, and the calls that the plugin makes through it.
+struct Kubectl: ParsableArguments {
+    @Option(name: .shortAndLong, help: "The namespace to use. Default: the context's.")
+    var namespace: String?
+
+    @Option(help: "The kubeconfig context to use.")
+    var context: String?
+
+    @Option(help: "The kubeconfig file to use.", completion: .file())
+    var kubeconfig: String?
+
+    private var options: [String] {
+        var words: [String] = []
+        if let namespace { words.append("--namespace=\(namespace)") }
+        if let context { words.append("--context=\(context)") }
+        if let kubeconfig { words.append("--kubeconfig=\(kubeconfig)") }
+        return words
+    }
+
+    /// Runs a command that prints an object; `.null` if it prints nothing.
+    func object(_ arguments: [String], input: String? = nil) throws -> Object {
+        let process = try KubectlProcess(options + arguments + ["-o", "json"], input: input)
+        let command = "kubectl \(arguments.prefix(2).joined(separator: " "))"
+        guard process.exitCode == 0 else { throw CommandFailure(.failed, "`\(command)` failed") }
+        if process.output.isEmpty { return .null }
+        do {
+            return try Object(json: process.output)
+        } catch {
+            throw CommandFailure(.failed, "cannot parse the output of `\(command)`: \(error)")
+        }
+    }
+
+    /// `.null` if the object does not exist.
+    func get(_ kind: String, _ name: String) throws -> Object {
+        try object(["get", "\(kind)/\(name)", "--ignore-not-found"])
+    }
+
+    /// Runs a verb of the local CLI in a cluster's work Pod. kubectl exits with the verb's code.
+    func exec(_ verb: [String], for cluster: ServedCluster) throws -> KubectlProcess {
+        var words = options
+        words += ["exec", cluster.workPod, "--", "etcd-operator"]
+        words += verb
+        words.append("--namespace=\(cluster.name.namespace)")
+        return try KubectlProcess(words)
+    }
+
+    /// Calls `check` every second until it returns nil instead of what it waits for, and reports
+    /// each such text once. An interruption exits with 1.
+    static func wait(
+        for goal: String,
+        atMost limit: Duration?,
+        reportingTo terminal: Terminal,
+        _ check: () throws -> String?
+    ) async throws {
+        let interruption = Interruption()
+        let watcher = Task {
+            await interruption.first()
+            if !Task.isCancelled { Glibc.exit(CommandFailure.Code.failed.rawValue) }
+        }
+        defer { watcher.cancel() }
+        let start = ContinuousClock.now
+        var reported: Set<String> = []
+        while let obstacle = try check() {
+            if reported.insert(obstacle).inserted { terminal.write("\(obstacle)\n") }
+            if let limit, ContinuousClock.now - start >= limit {
+                throw CommandFailure(.failed, "timed out waiting for \(goal): \(obstacle)")
+            }
+            try await Task.sleep(for: .seconds(1))
+        }
+    }
+}
