@@ -8,10 +8,28 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 static void fail(const char *action, const char *path) {
     fprintf(stderr, "cannot %s %s: %s\n", action, path, strerror(errno));
     exit(1);
+}
+
+// Whether the file at `path` is executable and has the content of `source`.
+static int is_copy(FILE *source, const char *path) {
+    FILE *other = access(path, X_OK) == 0 ? fopen(path, "rb") : NULL;
+    if (!other) return 0;
+    static char left[1 << 16], right[sizeof left];
+    size_t count;
+    int same;
+    do {
+        count = fread(left, 1, sizeof left, source);
+        same = fread(right, 1, sizeof right, other) == count && memcmp(left, right, count) == 0;
+    } while (same && count > 0);
+    same = same && !ferror(source) && !ferror(other);
+    fclose(other);
+    rewind(source);
+    return same;
 }
 
 int main(int argc, char **argv) {
@@ -22,6 +40,8 @@ int main(int argc, char **argv) {
     }
     FILE *source = fopen(argv[1], "rb");
     if (!source) fail("open", argv[1]);
+    // The volume may be full, which must not keep the Pod from starting again.
+    if (is_copy(source, argv[2])) return 0;
     FILE *copy = fopen(temporary, "wb");
     if (!copy) fail("create", temporary);
 

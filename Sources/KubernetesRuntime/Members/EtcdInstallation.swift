@@ -2,7 +2,7 @@ import KubernetesAPI
 import Planning
 
 extension MemberImages.Etcd {
-    /// An emptyDir rather than the PVC, which may be full or mounted noexec.
+    /// A directory of the PVC. With an emptyDir, `kubectl drain` would refuse to evict the Pod.
     private static let directory = "/opt/etcd"
 
     /// Makes a Pod's agent run this etcd. Upstream's image has neither a shell nor a C library, so
@@ -14,7 +14,7 @@ extension MemberImages.Etcd {
         guard var agent = containers.first else { return }
         let copier = "\(Self.directory)/copy-executable"
         let binary = "\(Self.directory)/etcd"
-        var mount: Object = ["name": "etcd", "mountPath": .string(Self.directory)]
+        var mount: Object = ["name": "data", "subPath": "engine", "mountPath": .string(Self.directory)]
 
         // Equal resources keep the Pod's QoS class, and satisfy a ResourceQuota.
         var base: Object = [:]
@@ -48,9 +48,6 @@ extension MemberImages.Etcd {
         agent["args"] = .strings(arguments)
         containers[0] = agent
 
-        let volume: Object = ["name": "etcd", "emptyDir": .map([:])]
-        let volumes: [Object] = spec["volumes"].items + [volume]
-        spec["volumes"] = .list(volumes)
         spec["initContainers"] = [prepare, copy, check]
         spec["containers"] = .list(containers)
     }
