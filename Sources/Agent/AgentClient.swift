@@ -61,6 +61,11 @@ package final class AgentClient: AgentConnection {
         return try await post(body, to: AgentRequest.observePath, timeout: .seconds(2))
     }
 
+    package func trace() async throws(OperatorError) -> TraceReport {
+        let body = JSON.encode(recipient, pretty: false)
+        return try await post(body, to: AgentRequest.tracePath, timeout: .seconds(2))
+    }
+
     package func send(
         _ order: Order,
         uid: String,

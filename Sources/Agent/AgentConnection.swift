@@ -14,6 +14,9 @@ package protocol AgentConnection: Sendable {
         exitsAfter cursor: AgentReport.Cursor?
     ) async throws(OperatorError) -> AgentReport
 
+    /// Reads the volume's copy of the record. Fails after two seconds.
+    func trace() async throws(OperatorError) -> TraceReport
+
     /// - Parameters:
     ///   - uid: The record's.
     ///   - serial: Greater than that of every order that was sent to this agent before.

@@ -5,6 +5,8 @@ package import Planning
 package enum AgentRequest {
     static let observePath = "/v1/observe"
     static let orderPath = "/v1/order"
+    /// Takes a `Recipient`, and returns a `TraceReport`.
+    static let tracePath = "/v1/trace"
     static let failureStatus = 409
 
     /// The agent that a request is for. A Pod's IP address may pass to another Pod at any time.

@@ -22,6 +22,9 @@ extension MemberAgent {
             case AgentRequest.orderPath:
                 let result = try await execute(JSON.decode(AgentRequest.Execute.self, from: body))
                 return (200, JSON.encode(result, pretty: false))
+            case AgentRequest.tracePath:
+                let report = try trace(for: JSON.decode(AgentRequest.Recipient.self, from: body))
+                return (200, JSON.encode(report, pretty: false))
             default:
                 throw OperatorError(.notFound, "the agent does not serve \(path)")
             }

@@ -90,7 +90,7 @@ package final class MemberAgent: Sendable {
     }
 
     /// Throws if a request is for another agent.
-    func accept(_ recipient: AgentRequest.Recipient) throws(OperatorError) {
+    func accept(_ recipient: AgentRequest.Recipient, isContact: Bool = true) throws(OperatorError) {
         guard recipient.member == identity.member, recipient.podUID == identity.podUID else {
             throw OperatorError(
                 .refused,
@@ -99,7 +99,7 @@ package final class MemberAgent: Sendable {
             )
         }
         let now = clocks.monotonicNow()
-        state.withLock { $0.lastContact = now }
+        if isContact { state.withLock { $0.lastContact = now } }
     }
 
     // MARK: - Observing

@@ -24,6 +24,10 @@ package final class ConfigMapRecords: Records {
         var contents: Contents?
         var checkedAt = Duration.zero
         var superseded: OperatorError?
+        /// What the first save stores beside the record.
+        var firstEpoch: UInt64 = 1
+        var firstNodes: [String: String] = [:]
+        var rollback: String?
     }
 
     private static let checkInterval = Duration.seconds(30)
@@ -35,10 +39,20 @@ package final class ConfigMapRecords: Records {
     private let journalStore: JournalStore
     private let clocks: Clocks
     private let logger: Logger
+    private let onRollback: @Sendable () -> Void
     private let state = Mutex(State())
 
-    /// - Parameter resource: The EtcdCluster, as the API server returned it.
-    package init(resource: Object, api: any APIServer, clocks: Clocks, logger: Logger) {
+    /// - Parameters:
+    ///   - resource: The EtcdCluster, as the API server returned it.
+    ///   - onRollback: Replaces the worker, which would never load the record again.
+    package init(
+        resource: Object,
+        api: any APIServer,
+        clocks: Clocks,
+        logger: Logger,
+        onRollback: @escaping @Sendable () -> Void = {}
+    ) {
+        self.onRollback = onRollback
         name = resource.clusterName
         publisher = StatusPublisher(resource: resource, api: api, clocks: clocks, logger: logger)
         journalStore = JournalStore(resource: resource, api: api)
@@ -64,17 +78,8 @@ package final class ConfigMapRecords: Records {
 
     package func load() async throws(OperatorError) -> ClusterRecord? {
         if let contents { return contents.record }
-        guard let stored = try await read() else {
-            guard let clusterID = publisher.latest?.clusterID else { return nil }
-            // An empty cluster would look healthy (safety rule 11).
-            throw OperatorError(
-                .state,
-                "the cluster record is missing, but the status shows that cluster \(clusterID) ran",
-                at: location,
-                remedy:
-                    "restore the ConfigMap, or delete the EtcdCluster and its PVCs to start over"
-            )
-        }
+        guard let stored = try await read() else { return nil }
+        if let why = stored["data", "rolledBack"].stringValue { throw rollbackError(why) }
         var claimed = try decode(stored)
         claimed.epoch += 1
         try await claim(claimed)
@@ -83,7 +88,8 @@ package final class ConfigMapRecords: Records {
 
     package func save(_ record: ClusterRecord) async throws(OperatorError) {
         guard var changed = contents else {
-            return try await claim(Contents(record: record, epoch: 1, nodes: [:]))
+            let (epoch, nodes) = state.withLock { ($0.firstEpoch, $0.firstNodes) }
+            return try await claim(Contents(record: record, epoch: epoch, nodes: nodes))
         }
         changed.record = record
         try await replace(with: changed)
@@ -175,6 +181,7 @@ package final class ConfigMapRecords: Records {
         object["data", "cluster.json"] = .string(text)
         object["data", "epoch"] = .string(String(new.epoch))
         object["data", "nodes"] = .string(Object.strings(new.nodes).json)
+        if let rollback { object["data", "rolledBack"] = .string(rollback) }
         var written = new
         if new.resourceVersion.isEmpty {
             written.resourceVersion = try await api.create(.configMaps, object).resourceVersion
@@ -222,6 +229,39 @@ package final class ConfigMapRecords: Records {
     package func saveDeclaration(_ cluster: EtcdCluster) async throws(OperatorError) {}
 
     package func removeDeclaration() async throws(OperatorError) -> Bool { false }
+
+    // MARK: - Lost and rolled-back records
+
+    /// Sets what the first save stores beside a rebuilt record.
+    func prepareRebuild(epoch: UInt64, nodes: [String: String]) {
+        state.withLock { state in
+            state.firstEpoch = epoch
+            state.firstNodes = nodes
+        }
+    }
+
+    /// What shows that the record is older than the cluster; nil if nothing does.
+    var rollback: String? { state.withLock { $0.rollback } }
+
+    /// Marks the ConfigMap so that no operator loads it again, and always throws. Without the mark,
+    /// restarts would raise its epoch past the agents' and hide the rollback.
+    package func refuseRollback(because evidence: String) async throws(OperatorError) {
+        state.withLock { $0.rollback = evidence }
+        if let contents { try await replace(with: contents) }
+        let error = rollbackError(evidence)
+        state.withLock { $0.superseded = error }
+        onRollback()
+        throw error
+    }
+
+    func rollbackError(_ evidence: String) -> OperatorError {
+        OperatorError(
+            .state,
+            "the cluster record was rolled back to an older version: \(evidence)",
+            at: location,
+            remedy: "delete the ConfigMap, so that it is rebuilt from the members' copies"
+        )
+    }
 
     // MARK: - Status, events and journal
 

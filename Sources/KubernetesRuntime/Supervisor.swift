@@ -191,7 +191,8 @@ final class Supervisor: Sendable {
             resource: resource,
             api: api,
             clocks: .machine,
-            logger: logger
+            logger: logger,
+            onRollback: { self.allWorkers[name]?.task.cancel() }
         )
         let runtime = PodRuntime(context: context, records: records)
         let executor = Executor(

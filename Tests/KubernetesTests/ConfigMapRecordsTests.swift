@@ -147,9 +147,7 @@ private final class RecordServer: APIServer {
         #expect(new.epoch == 3)
     }
 
-    @Test func `a deleted record is recreated from memory, or else blocks a bootstrap`()
-        async throws
-    {
+    @Test func `a deleted record is recreated from memory`() async throws {
         let records = makeRecords()
         await readSpec(resource(), records)
         try await records.save(record(source: "first"))
@@ -157,7 +155,8 @@ private final class RecordServer: APIServer {
         let data = server.record["data"]
         server.deleteRecord()
         let next = makeRecords(status: server.status)
-        await #expect(throws: OperatorError.self) { _ = try await next.load() }
+        let loaded = try await next.load()
+        #expect(loaded == nil)
         server.advance(30)
         await readSpec(resource(), records)
         #expect(server.record["data"] == data)

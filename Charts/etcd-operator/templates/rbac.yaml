@@ -17,7 +17,7 @@ metadata:
 rules:
   - apiGroups: [etcd-operator.dev]
     resources: [etcdclusters]
-    verbs: [list, watch]
+    verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
     resources: [etcdclusters/status]
     verbs: [patch]

@@ -1,7 +1,7 @@
 package import ClusterAPI
 package import Planning
 
-/// Reads the members' data at rest. No method changes anything.
+/// Reads the members' data at rest. No method changes it.
 package protocol VolumeReader: Sendable {
     /// What the member's volume holds (safety rule 5, proven loss).
     func state(of member: String, in record: ClusterRecord) async -> DirectoryState

@@ -11,6 +11,7 @@ extension PodRuntime {
     private static let repairInterval = Duration.seconds(60)
 
     package func maintain(_ record: ClusterRecord) async {
+        guard await isCurrent(record) else { return }
         let names = record.podNames
         memory.withLock { state in
             state.record = record
@@ -98,7 +99,7 @@ extension PodRuntime {
         }
     }
 
-    private func ensureSecret(_ record: ClusterRecord) async throws(OperatorError) {
+    func ensureSecret(_ record: ClusterRecord) async throws(OperatorError) {
         let objects = self.objects(record)
         let known = memory.withLock { $0.secret }
         var stored = try await find(.secrets, objects.secretName, record)

@@ -13,6 +13,7 @@ extension PodRuntime {
                 group.addTask { await self.inspect(member.name, in: record) }
             }
         }
+        try await checkReportedEpochs(record)
     }
 
     /// Updates the member's entry from its objects and its agent.
@@ -54,7 +55,7 @@ extension PodRuntime {
     }
 
     /// Nil if the Pod has no agent that could take orders.
-    private func connect(
+    func connect(
         to pod: Object,
         of member: String
     ) throws(OperatorError) -> (any AgentConnection)? {
@@ -121,19 +122,6 @@ extension PodRuntime {
             disks.append(DiskSpace(free: free, folder: location(of: name), members: [name]))
         }
         return (nil, disks)
-    }
-
-    package func leftovers() async -> Leftovers {
-        var leftovers = Leftovers()
-        do throws(APIError) {
-            let selector = "\(MetadataKey.cluster)=\(context.name.name)"
-            let api = context.api
-            let claims = try await api.list(.claims, namespace: namespace, labelSelector: selector)
-            leftovers.descriptions = claims.map { "PVC \($0.name) exists" }
-        } catch {
-            leftovers.descriptions = ["PVCs of the cluster may exist (\(error))"]
-        }
-        return leftovers
     }
 
     package func walEnd(of member: String) async throws(OperatorError) -> WALEnd {

@@ -36,6 +36,7 @@ package final class PodRuntime: Runtime, Volumes {
     struct State: Sendable {
         var record: ClusterRecord?
         var members: [String: Entry] = [:]
+        var hasCheckedRollback = false
         var secret: AgentSecret?
         /// The Secret, Services and PDB as last ensured, by kind and name.
         var ensured: [String: (object: Object, at: Duration)] = [:]
@@ -88,6 +89,7 @@ package final class PodRuntime: Runtime, Volumes {
     /// Sends an order to an agent that responded when it was last observed.
     @discardableResult
     func send(_ order: Order, to member: String) async throws(OperatorError) -> OrderResult {
+        if let why = records.rollback { throw records.rollbackError(why) }
         let uid = try currentRecord().uid
         let known = entry(of: member)
         guard known.evidence.report != nil, let agent = known.agent else {

@@ -30,54 +30,13 @@ extension DirectoryVolumes {
         return found
     }
 
-    /// The record according to the members' directories, if they agree. Every member counts as
-    /// launched in it, which only makes the planner more cautious.
     private func rebuildRecord(from members: [String]) throws(OperatorError) -> ClusterRecord? {
-        var copies: [ClusterRecord] = []
-        var stamped: [String] = []
-        var uids: Set<String> = []
-        for name in members {
-            let files = directory.member(name)
-            let (identity, copy) = (try files.identity(), try files.recordCopy())
-            // Unidentified data may belong to any cluster. An empty directory contradicts nothing.
-            if identity == nil || copy == nil, try files.hasData() { return nil }
-            uids.formUnion([identity?.uid, copy?.uid].compactMap { $0 })
-            if let copy { copies.append(copy) }
-            stamped.append(identity?.member ?? name)
+        var traces: [RecordTrace] = []
+        for name in members { traces.append(try directory.member(name).trace()) }
+        let trashed = try directory.trashNames().compactMap(ClusterDirectory.member(inTrash:))
+        return try ClusterRecord.rebuild(directory.name, from: traces, trashed: trashed) {
+            (name: String, record: ClusterRecord) throws(OperatorError) -> String? in
+            try directory.member(name).owner(in: record)
         }
-        guard var record = copies.max(by: { $0.recency < $1.recency }), uids == [record.uid],
-            record.flaw == nil, record.cluster == directory.name
-        else { return nil }
-        // `putBack` sorts out swapped directories once there is a record. If it was interrupted,
-        // two may have the same stamp, and their WALs distinguish them.
-        let logged = try zip(members, stamped).map { name, owner throws(OperatorError) in
-            try directory.member(name).owner(in: record) ?? owner
-        }
-        let isUnambiguous = [stamped, logged].contains { owners in
-            Set(owners).count == owners.count && owners.allSatisfy(record.accountsFor)
-        }
-        guard isUnambiguous else { return nil }
-        // A copy may have missed a command. Running by mistake is worse than staying stopped, and
-        // a copy never justifies a deletion.
-        record.want(copies.allSatisfy { $0.desired == .up } ? .up : .down)
-        // It may also have missed members that joined and left since.
-        record.passOver(try directory.trashNames().compactMap(ClusterDirectory.member(inTrash:)))
-        return record
-    }
-}
-
-extension ClusterRecord {
-    /// Orders the copies of one cluster's record from oldest to newest.
-    fileprivate var recency: (Int, Int, Int, Int, Int64) {
-        (
-            incarnation, nextOrdinal, departed.count, members.count { $0.launch != nil },
-            accepted.metadata.generation
-        )
-    }
-
-    /// Whether the directory is a member's, or one that a recovery creates or retires.
-    fileprivate func accountsFor(_ name: String) -> Bool {
-        if member(name) != nil || recovery?.retiring.contains(name) == true { return true }
-        return recovery?.source.flatMap(seed)?.member.name == name
     }
 }

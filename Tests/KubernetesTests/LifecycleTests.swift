@@ -1,0 +1,152 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import Logging
+import Planning
+import Synchronization
+import Testing
+
+/// Stores objects by kind and name. It records patches without applying them.
+private final class LifecycleServer: APIServer {
+    struct State {
+        var objects: [String: Object] = [:]
+        var patches: [Object] = []
+        var refusesPatches = false
+        var seconds: Int64 = 0
+    }
+
+    let state = Mutex(State())
+
+    var patches: [Object] { state.withLock { $0.patches } }
+    var seconds: Int64 { state.withLock { $0.seconds } }
+
+    func all(_ resource: APIResource) -> [Object] {
+        let objects = state.withLock { $0.objects }
+        let found: [Object] = objects.compactMap { entry in
+            entry.key.hasPrefix("\(resource.kind)/") ? entry.value : nil
+        }
+        return found.sorted { $0.name < $1.name }
+    }
+
+    func put(_ resource: APIResource, _ object: Object) {
+        state.withLock { $0.objects["\(resource.kind)/\(object.name)"] = object }
+    }
+
+    func send(_ request: APIRequest) async throws(APIError) -> Object {
+        if request.verb == .list { return ["items": .list(all(request.resource))] }
+        if request.verb == .mergePatch {
+            state.withLock { $0.patches.append(request.body) }
+            let isRefused = state.withLock { $0.refusesPatches }
+            if isRefused { throw APIError(status: 403, message: "not expandable") }
+        } else if request.verb != .get, request.verb != .delete {
+            put(request.resource, request.body)
+        }
+        let key = "\(request.resource.kind)/\(request.name)"
+        guard let found = state.withLock({ $0.objects[key] }) else {
+            throw APIError(status: 404, reason: "NotFound", message: "not found")
+        }
+        if request.verb == .delete { state.withLock { $0.objects[key] = nil } }
+        return found
+    }
+}
+
+@Suite struct LifecycleTests {
+    private let server = LifecycleServer()
+    private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+
+    private var clocks: Clocks {
+        let server = server
+        return Clocks(
+            monotonicNow: { Duration.seconds(server.seconds) },
+            wallNow: { Timestamp(seconds: server.seconds) }
+        )
+    }
+
+    private func newRecord() -> ClusterRecord {
+        let slots: [ClusterRecord.Slot] = (0..<3).map {
+            ClusterRecord.Slot(member: "db-\($0)", domain: "db-peers.default.svc")
+        }
+        let cluster = EtcdCluster(metadata: Metadata(name: "db"))
+        return ClusterRecord(cluster: cluster, uid: "u1", token: "t", slots: slots, source: "test")
+    }
+
+    private func makeRecords() -> ConfigMapRecords {
+        var resource: Object = ["metadata": ["name": "db", "namespace": "default"]]
+        resource["spec", "replicas"] = 3
+        resource["apiVersion"] = "etcd-operator.dev/v1alpha1"
+        resource["kind"] = "EtcdCluster"
+        server.put(.etcdClusters, resource)
+        return ConfigMapRecords(resource: resource, api: server, clocks: clocks, logger: logger)
+    }
+
+    private func makeRuntime(_ records: ConfigMapRecords) -> PodRuntime {
+        let server = server
+        let context = ClusterContext(
+            name: ClusterName(name: "db"),
+            api: server,
+            owner: ["name": "db"],
+            memberImage: "a",
+            pullPolicy: nil,
+            pods: { server.all(.pods) },
+            claims: { server.all(.claims) },
+            node: { _ in nil },
+            annotations: { [:] },
+            clocks: clocks,
+            logger: logger
+        )
+        return PodRuntime(context: context, records: records)
+    }
+
+    /// A bound PVC of 32Gi.
+    private func claim(of member: String, isTrashed: Bool = false) -> Object {
+        let record = newRecord()
+        let objects = ClusterObjects(record, owner: ["name": "db"])
+        var claim = objects.claim(of: member, storage: record.accepted.spec.storage)
+        claim["status", "phase"] = "Bound"
+        if isTrashed { claim["metadata", "labels", "etcd-operator.dev/trash"] = "true" }
+        return claim
+    }
+
+    @Test func `without a record, untrashed PVCs get agents, and all must respond`() async {
+        server.put(.claims, claim(of: "db-0", isTrashed: true))
+        server.put(.claims, claim(of: "db-3"))
+        let leftovers = await makeRuntime(makeRecords()).leftovers()
+        let pods: [String] = server.all(.pods).map { $0.name }
+        #expect(pods == ["db-3"])
+        #expect(leftovers.rebuilt == nil)
+        #expect(leftovers.descriptions.last?.contains("Pod db-3 is not running") == true)
+    }
+
+    @Test func `a status that shows a cluster forbids a bootstrap`() async throws {
+        let fresh = await makeRuntime(makeRecords()).leftovers()
+        #expect(fresh.descriptions.isEmpty)
+        let records = makeRecords()
+        try await records.saveStatus(ClusterStatus(clusterID: "c1"), creating: true)
+        let leftovers = await makeRuntime(records).leftovers()
+        #expect(leftovers.descriptions.count == 1)
+    }
+
+    @Test func `a later epoch or a newer copy reveals a rolled-back record`() {
+        let record = newRecord()
+        let first = RollbackCheck(record, epoch: 4, hasSentOrders: false)
+        #expect(first.evidence(from: "db-0", epoch: 3, copy: record) == nil)
+        #expect(first.evidence(from: "db-0", epoch: 4, copy: nil) != nil)
+        var newer = record
+        newer.nextOrdinal += 1
+        #expect(first.evidence(from: "db-0", epoch: 3, copy: newer) != nil)
+        let later = RollbackCheck(record, epoch: 4, hasSentOrders: true)
+        #expect(later.evidence(from: "db-0", epoch: 4, copy: nil) == nil)
+        #expect(later.evidence(from: "db-0", epoch: 5, copy: nil) != nil)
+    }
+
+    @Test func `a rolled-back record is not acted on, nor loaded again`() async throws {
+        let records = makeRecords()
+        try await records.save(newRecord())
+        await #expect(throws: OperatorError.self) { try await records.refuseRollback(because: "x") }
+        await makeRuntime(records).maintain(newRecord())
+        #expect(server.all(.claims).isEmpty)
+        let next = makeRecords()
+        await #expect(throws: OperatorError.self) { _ = try await next.load() }
+    }
+}
