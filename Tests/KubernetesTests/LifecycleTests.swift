@@ -149,4 +149,22 @@ private final class LifecycleServer: APIServer {
         let next = makeRecords()
         await #expect(throws: OperatorError.self) { _ = try await next.load() }
     }
+
+    @Test func `PVCs grow but never shrink, and a refusal is reported once`() async {
+        var record = newRecord()
+        for member in record.members { server.put(.claims, claim(of: member.name)) }
+        let runtime = makeRuntime(makeRecords())
+        record.accepted.spec.storage.size = Quantity(bytes: 16 << 30)
+        await runtime.maintain(record)
+        #expect(server.patches.isEmpty)
+        server.state.withLock { $0.refusesPatches = true }
+        record.accepted.spec.storage.size = Quantity(bytes: 64 << 30)
+        for seconds: Int64 in [0, 1, 60] {
+            server.state.withLock { $0.seconds = seconds }
+            await runtime.maintain(record)
+        }
+        let sizes: [Object] = server.patches.map { $0["spec", "resources", "requests", "storage"] }
+        #expect(sizes == [Object](repeating: "64Gi", count: 6))
+        #expect(server.all(.events).count == 1)
+    }
 }

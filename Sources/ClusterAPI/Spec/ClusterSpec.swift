@@ -41,7 +41,7 @@ package struct ClusterSpec: Hashable, Sendable {
         package var quota = Quantity(bytes: 8 << 30)
         /// Absolute paths of folders that members are spread over; none: the state directory.
         package var paths: [String] = []
-        /// The size of a new PersistentVolumeClaim; nil: four times the quota, and at least 1Gi.
+        /// The size of each PersistentVolumeClaim; nil: four times the quota, and at least 1Gi.
         package var size: Quantity?
         /// The StorageClass of a new PersistentVolumeClaim; nil: the default class.
         package var storageClassName: String?

@@ -175,7 +175,8 @@ extension EtcdCluster {
             optional: \.spec.storage.size,
             in: Quantity(bytes: 64 << 20)...Quantity(bytes: 64 << 40),
             "Size of each member's PersistentVolumeClaim. Defaults to four times the quota, and at "
-                + "least 1Gi. Existing volumes are not resized. Kubernetes only."
+                + "least 1Gi. Raising it expands existing volumes if their StorageClass allows "
+                + "that; they never shrink. Kubernetes only."
         ),
         .text(
             "spec.storage.storageClassName",

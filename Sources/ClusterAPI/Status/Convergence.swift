@@ -72,7 +72,7 @@ extension EtcdCluster {
         "spec.adopt.endpoint": .creation,
         "spec.storage.quota": .rolling,
         "spec.storage.paths": .surge,
-        "spec.storage.size": .newVolumes,
+        "spec.storage.size": .live,
         "spec.storage.storageClassName": .newVolumes,
         "spec.settings.heartbeatInterval": .rolling,
         "spec.settings.electionTimeout": .rolling,

@@ -40,6 +40,7 @@ extension PodRuntime {
                 warn("cannot delete a leftover Pod", error)
             }
         }
+        await growClaims(record)
         // An agent that was unreachable has missed the changes since.
         for error in await updateCopies(of: record) {
             warn("cannot update a member's copy of the cluster record", error)

@@ -37,6 +37,7 @@ package final class PodRuntime: Runtime, Volumes {
         var record: ClusterRecord?
         var members: [String: Entry] = [:]
         var hasCheckedRollback = false
+        var growth: Growth?
         var secret: AgentSecret?
         /// The Secret, Services and PDB as last ensured, by kind and name.
         var ensured: [String: (object: Object, at: Duration)] = [:]

@@ -50,6 +50,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case ended = "Ended"
     case equal = "Equal"
     case everythingLost = "EverythingLost"
+    case expansionRefused = "ExpansionRefused"
     case failing = "Failing"
     case foreignCluster = "ForeignCluster"
     case foreignData = "ForeignData"
