@@ -167,4 +167,26 @@ private final class LifecycleServer: APIServer {
         #expect(sizes == [Object](repeating: "64Gi", count: 6))
         #expect(server.all(.events).count == 1)
     }
+
+    @Test func `only a former member's PVC expires, a day after it was trashed`() async throws {
+        for member in ["db-0", "db-7"] {
+            var trashed = claim(of: member, isTrashed: true)
+            let key = "etcd-operator.dev/trashed-at"
+            trashed["metadata", "annotations", key] = "1970-01-01T00:00:00Z"
+            server.put(.claims, trashed)
+        }
+        server.put(.claims, claim(of: "db-8", isTrashed: true))
+        let runtime = makeRuntime(makeRecords())
+        await runtime.reserve(newRecord())
+        server.state.withLock { $0.seconds = 86_399 }
+        let early = await runtime.expiredTrash(of: newRecord())
+        #expect(early.isEmpty)
+        server.state.withLock { $0.seconds = 86_400 }
+        let paths: [String] = await runtime.expiredTrash(of: newRecord()).map { $0.path }
+        #expect(paths == ["PVC db-7-u1"])
+        await #expect(throws: OperatorError.self) { try await runtime.purge("PVC db-0-u1") }
+        try await runtime.purge("PVC db-7-u1")
+        let left: [String] = server.all(.claims).map { $0.name }
+        #expect(left == ["db-0-u1", "db-8-u1"])
+    }
 }

@@ -289,6 +289,11 @@ import Testing
         var roomy = backedUp()
         roomy.space?.free = mebibytes(256)
         #expect(stays(roomy))
+        roomy.expiredTrash = roomy.space?.trash ?? []
+        #expect(plan(roomy).steps == purge)
+        #expect(stays(roomy.with { $0.incarnation = 2 }))
+        roomy.backups = nil
+        #expect(stays(roomy))
     }
 
     @Test func `rule 17: a process on data that no member has is told of`() {

@@ -78,6 +78,7 @@ final class ClusterObserver {
         let space = await volumes.space(of: record)
         seen.space = space.own
         seen.disks = space.others
+        seen.expiredTrash = await volumes.expiredTrash(of: record)
         seen.backups = await backups?.observe(seen.spec.backup)
         seen.prepared = await backups?.preparedRestore()
 

@@ -16,6 +16,9 @@ package protocol VolumeReader: Sendable {
     /// Free space for the record, and on the other disks that members use or may use.
     func space(of record: ClusterRecord) async -> (own: DiskSpace?, others: [DiskSpace])
 
+    /// Trash that has been kept long enough, oldest first. It may still be needed.
+    func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash]
+
     /// What exists of a cluster that has no record.
     func leftovers() async -> Leftovers
 
@@ -24,6 +27,11 @@ package protocol VolumeReader: Sendable {
 
     /// Whether an embedded member's data has authentication enabled. The member may be running.
     func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool
+}
+
+extension VolumeReader {
+    /// By default, trash is kept until space is short.
+    package func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] { [] }
 }
 
 package struct VolumeObservation: Hashable, Sendable, Codable {

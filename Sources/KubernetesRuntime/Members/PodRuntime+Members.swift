@@ -167,6 +167,8 @@ extension PodRuntime {
         if let claim {
             var metadata: Object = [:]
             metadata["labels", MetadataKey.trash] = "true"
+            let now = context.clocks.wallNow()
+            metadata["annotations", MetadataKey.trashedAt] = .string(now.description)
             try await patch(.claims, claim, metadata: metadata)
         }
         if let pod = try await findPod(of: member, record) {
@@ -202,9 +204,5 @@ extension PodRuntime {
 
     package func discard(_ record: ClusterRecord) async throws(OperatorError) -> String {
         throw unsupported("deleting a cluster's data")
-    }
-
-    package func purge(_ trash: String) async throws(OperatorError) {
-        throw unsupported("purging the trash")
     }
 }

@@ -38,6 +38,7 @@ package final class PodRuntime: Runtime, Volumes {
         var members: [String: Entry] = [:]
         var hasCheckedRollback = false
         var growth: Growth?
+        var purgeAttempts: [String: Duration] = [:]
         var secret: AgentSecret?
         /// The Secret, Services and PDB as last ensured, by kind and name.
         var ensured: [String: (object: Object, at: Duration)] = [:]

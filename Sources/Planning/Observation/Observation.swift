@@ -12,6 +12,8 @@ package struct Observation: Hashable, Sendable {
     package var members: [MemberObservation]
     /// Traces of the cluster other than its record: directories, trash, processes.
     package var leftovers: [String]
+    /// Trash that the runtime has kept long enough, oldest first.
+    package var expiredTrash: [DiskSpace.Trash] = []
     /// Processes that use cluster data that belongs to no member, such as trash or a copy, with the
     /// paths.
     package var strays: [String] = []

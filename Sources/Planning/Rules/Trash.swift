@@ -1,19 +1,23 @@
 import ClusterAPI
 
 extension ClusterView {
-    /// Under disk pressure, deletes removed members' data, oldest first, if every member and a
-    /// newer backup hold all of it (safety rule 9, space before copying).
+    /// Deletes removed members' data, oldest first, under disk pressure or once it has expired, if
+    /// every member and a newer backup hold all of it (safety rule 9, space before copying).
     func purgeTrash() -> [Proposal] {
         guard let backup = soundBackup else { return [] }
-        return seen.shortDisks.compactMap { disk in
-            guard let trash = redundantTrash(on: disk).first(where: { $0.at < backup.time }) else {
-                return nil
-            }
+        func purge(_ candidates: [DiskSpace.Trash], because cause: String) -> Proposal? {
+            guard let trash = redundantTrash(in: candidates).first(where: { $0.at < backup.time })
+            else { return nil }
             let why =
-                "\(disk.summary), and the data of removed member \(trash.member) is on every "
+                "\(cause), and the data of removed member \(trash.member) is on every "
                 + "member and in backup \(backup.name)"
-            return .act(.purge(data: trash.path), because: why)
+            return Proposal.act(.purge(data: trash.path), because: why)
         }
+        var proposals = seen.shortDisks.compactMap { purge($0.trash, because: $0.summary) }
+        if let expired = purge(seen.expiredTrash, because: "the trash has expired") {
+            proposals.append(expired)
+        }
+        return proposals
     }
 
     /// Without a backup, deleting is left to the user: the trash may hold the only copy of a write.
@@ -29,7 +33,7 @@ extension ClusterView {
             Quantity(bytes: trash.reduce(0) { $0 + $1.bytes })
         }
         if disk.trash.isEmpty { return "Free up space; the cluster's trash has nothing to delete" }
-        let redundant = redundantTrash(on: disk)
+        let redundant = redundantTrash(in: disk.trash)
         if redundant.isEmpty {
             return "The cluster's trash holds \(size(disk.trash)); keep it until all members are "
                 + "healthy, their data hashes match, and you have a backup"
@@ -41,10 +45,10 @@ extension ClusterView {
 
     /// After a recovery, any earlier member may hold the last copy of an acknowledged write. So may
     /// one that a user removed, as `--force-new-cluster` does, or whose data was found wrong.
-    private func redundantTrash(on disk: DiskSpace) -> [DiskSpace.Trash] {
+    private func redundantTrash(in candidates: [DiskSpace.Trash]) -> [DiskSpace.Trash] {
         guard record.incarnation == 1, isHealthyAndConsistent else { return [] }
         let harmless: [Departure.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
-        return disk.trash.filter { trash in
+        return candidates.filter { trash in
             record.departed.contains { $0.member == trash.member && harmless.contains($0.cause) }
         }
     }
