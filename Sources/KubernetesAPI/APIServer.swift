@@ -73,16 +73,19 @@ extension APIServer {
         return try await send(request)
     }
 
-    /// Deletes an object gracefully. An absent object is no error; another UID is a conflict.
+    /// Deletes an object, gracefully unless forced. An absent object is no error; another UID is a
+    /// conflict.
     package func delete(
         _ resource: APIResource,
         namespace: String?,
         name: String,
-        uid: String
+        uid: String,
+        isForced: Bool = false
     ) async throws(APIError) {
         var request = APIRequest(.delete, resource, namespace: namespace, name: name)
         request.body = ["apiVersion": "v1", "kind": "DeleteOptions"]
         request.body["preconditions", "uid"] = .string(uid)
+        if isForced { request.body["gracePeriodSeconds"] = 0 }
         do {
             _ = try await send(request)
         } catch {

@@ -273,8 +273,7 @@ package final class ConfigMapRecords: Records {
     }
 
     package func saveBackupRequests(_ requests: [EtcdBackup]) async throws(OperatorError) {
-        if requests.isEmpty { return }
-        throw OperatorError(.refused, "EtcdBackup is not supported on Kubernetes yet")
+        for request in requests { try await request.publishStatus(to: api) }
     }
 
     package func appendEvent(_ event: Event) async throws(OperatorError) {

@@ -12,6 +12,7 @@ package struct ResourceSpecs: SpecProvider {
     private let resource: @Sendable () -> Object?
     private let records: ConfigMapRecords
     private let logger: Logger
+    var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
 
     /// - Parameter resource: Reads the cached EtcdCluster; nil once it is deleted.
     package init(
@@ -61,10 +62,13 @@ package struct ResourceSpecs: SpecProvider {
     package func report(refusal: String?) async {}
 
     private func declare(_ cluster: EtcdCluster) -> DeclaredSpec {
-        DeclaredSpec(cluster, source: "etcdcluster \(records.name)") {
+        var spec = DeclaredSpec(cluster, source: "etcdcluster \(records.name)") {
             (record: ClusterRecord) throws(SpecProblem) -> EtcdCluster in
             cluster.succeeding(record.accepted)
         }
+        // A new work PVC may not know of a request that was fulfilled, and would repeat it.
+        spec.backupRequests = backupRequests().filter { $0.status?.phase != .taken }
+        return spec
     }
 
     private func flushStatus() async {

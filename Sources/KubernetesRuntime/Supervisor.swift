@@ -15,6 +15,8 @@ final class Supervisor: Sendable {
         let clusters: Informer
         let pods: Informer
         let claims: Informer
+        /// Not awaited: healing must not depend on the EtcdBackup CRD.
+        let backups: Informer
 
         var hasSynced: Bool { clusters.hasSynced && pods.hasSynced && claims.hasSynced }
     }
@@ -59,7 +61,8 @@ final class Supervisor: Sendable {
             Scope(
                 clusters: informer(.etcdClusters, namespace, nil),
                 pods: informer(.pods, namespace, MetadataKey.cluster),
-                claims: informer(.claims, namespace, MetadataKey.cluster)
+                claims: informer(.claims, namespace, MetadataKey.cluster),
+                backups: informer(.etcdBackups, namespace, nil)
             )
         }
         nodes = informer(.nodes, nil, nil)
@@ -73,12 +76,18 @@ final class Supervisor: Sendable {
         let onCluster: Informer.Handler = { old, new in self.clusterChanged(old, new) }
         let onMember: Informer.Handler = { old, new in self.memberChanged(new ?? old) }
         let onNode: Informer.Handler = { old, new in self.nodeChanged(old, new) }
+        let onBackup: Informer.Handler = { old, new in
+            // A status write changes neither.
+            guard let new, old?.uid != new.uid || old?.generation != new.generation else { return }
+            self.trigger(EtcdBackup(served: new).cluster)
+        }
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { await self.nodes.run(onChange: onNode) }
             for scope in scopes {
                 tasks.addTask { await scope.clusters.run(onChange: onCluster) }
                 tasks.addTask { await scope.pods.run(onChange: onMember) }
                 tasks.addTask { await scope.claims.run(onChange: onMember) }
+                tasks.addTask { await scope.backups.run(onChange: onBackup) }
             }
             tasks.addTask { await self.supervise() }
         }
@@ -91,6 +100,9 @@ final class Supervisor: Sendable {
             updateWorkers(in: synced)
             for running in allWorkers.values where running.worker.isStuck {
                 Task { await running.worker.reportIfStuck() }
+            }
+            for scope in synced {
+                await reportUnmatched(scope.backups, scope.clusters, api: api, logger: logger)
             }
             // An informer does not announce its first list if that is empty.
             let delay: Duration = synced.count == scopes.count ? .seconds(10) : .milliseconds(250)
@@ -174,7 +186,7 @@ final class Supervisor: Sendable {
             guard let object, object.uid == uid, !object.isTerminating else { return nil }
             return object
         }
-        let context = ClusterContext(
+        var context = ClusterContext(
             name: name,
             api: api,
             owner: resource.asOwner,
@@ -187,6 +199,7 @@ final class Supervisor: Sendable {
             clocks: .machine,
             logger: logger
         )
+        context.backupRequests = { EtcdBackup.requests(for: name, in: scope.backups.objects) }
         let records = ConfigMapRecords(
             resource: resource,
             api: api,
@@ -207,11 +220,13 @@ final class Supervisor: Sendable {
         // The status and Events have everything that this stream would carry.
         let progress = AsyncStream.makeStream(of: Progress.self).continuation
         progress.finish()
+        var specs = ResourceSpecs(records: records, logger: logger, resource: current)
+        specs.backupRequests = context.backupRequests
         return ClusterWorker(
-            specs: ResourceSpecs(records: records, logger: logger, resource: current),
+            specs: specs,
             executor: executor,
-            backups: nil,
-            backupWork: nil,
+            backups: WorkPodBackups(runtime),
+            backupWork: WorkPodBackups(runtime),
             fleet: fleet,
             planner: Planning.plan,
             progress: progress,

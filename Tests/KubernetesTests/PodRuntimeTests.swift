@@ -18,6 +18,10 @@ private final class ObjectServer: APIServer {
     func send(_ request: APIRequest) async throws(APIError) -> Object {
         let key = "\(request.resource.kind)/\(request.name)"
         if request.verb == .create || request.verb == .apply { put(request.body, at: key) }
+        if request.verb == .list {
+            let all = stored.withLock { $0 }
+            return ["items": .list(all.filter { $0.key.hasPrefix(key) }.map { $0.value })]
+        }
         guard let found = object(key) else {
             throw APIError(status: 404, reason: "NotFound", message: "not found")
         }
@@ -129,5 +133,58 @@ private func newRecord() -> ClusterRecord {
         #expect(server.object("Pod/db-0") == nil)
         let state = await runtime.state(of: "db-0", in: newRecord())
         #expect("\(state)".contains("Service db exists"))
+    }
+}
+
+extension PodRuntimeTests {
+    private func recordWithStore() -> ClusterRecord {
+        var record = newRecord()
+        var pvc = ClusterSpec.Backup.PVC()
+        pvc.claimName = "backups"
+        record.accepted.spec.backup.store.pvc = pvc
+        return record
+    }
+
+    @Test func `a missing store PVC is named, and holds up only the work Pod`() async throws {
+        let runtime = makeRuntime()
+        let record = recordWithStore()
+        await runtime.maintain(record)
+        try await runtime.refresh()
+        #expect(server.object("Pod/db-0") != nil)
+        #expect(server.object("Pod/db-work") == nil)
+        let backups = WorkPodBackups(runtime)
+        let absence = await backups.absence()
+        #expect(absence?.message.contains("PersistentVolumeClaim backups does not exist") == true)
+        let seen = await backups.observe(record.accepted.spec.backup)
+        #expect(seen != nil)
+    }
+
+    @Test func `a work Pod is no member, and a trashed work PVC gets a successor`() async throws {
+        let runtime = makeRuntime()
+        let record = recordWithStore()
+        server.put(["metadata": ["name": "backups"]], at: "PersistentVolumeClaim/backups")
+        await runtime.maintain(record)
+        let pod = try #require(server.object("Pod/db-work"))
+        #expect(pod.labels["etcd-operator.dev/role"] == "work")
+        #expect(pod.labels["etcd-operator.dev/incarnation"] == nil)
+
+        let first = "PersistentVolumeClaim/db-work-u1-1"
+        var claim = try #require(server.object(first))
+        claim["metadata", "labels", "etcd-operator.dev/trash"] = "true"
+        server.put(claim, at: first)
+        await runtime.maintain(record)
+        await runtime.maintain(record)
+        let volume = server.object("Pod/db-work")?["spec", "volumes"].items.first
+        #expect(volume?["persistentVolumeClaim", "claimName"].stringValue == "db-work-u1-2")
+        #expect(server.object(first) != nil)
+    }
+
+    @Test func `an EtcdBackup belongs to the cluster that it names in its namespace`() {
+        var own: Object = ["metadata": ["name": "a", "namespace": "default"]]
+        own["spec", "cluster"] = "db"
+        var other = own
+        other["metadata", "namespace"] = "other"
+        let requests = EtcdBackup.requests(for: ClusterName(name: "db"), in: [own, other])
+        #expect(requests.count == 1)
     }
 }

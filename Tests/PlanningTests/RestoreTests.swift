@@ -62,6 +62,17 @@ import Testing
         return seen.with { $0.accepted.spec = seen.spec }
     }
 
+    @Test func `a new cluster waits while no job can check its store`() {
+        var seen = Self.new()
+        seen.backups = BackupObservation(store: "/backups")
+        seen.backupsAbsence = Absence("Secret s3 does not exist", isTransient: false)
+        let waiting = plan(seen)
+        #expect(waiting.steps.isEmpty && waiting.jobs.isEmpty)
+        #expect(waiting.notes.map(\.reason).contains(.bootstrapBlocked))
+        let shown = status(of: seen, plan: waiting, failure: nil, previous: nil)
+        #expect(shown.condition(.backupHealthy)?.reason == "BackupUnavailable")
+    }
+
     @Test func `the members serve on until the backup is here, and then it begins`() {
         var seen = Orders.healthy()
         let wanted = Self.spec { _ in }

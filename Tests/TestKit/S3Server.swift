@@ -81,13 +81,17 @@ package struct S3Server: Sendable {
         )
     }
 
-    private static func withMoto(_ body: (S3Server) async throws -> Void) async throws {
+    /// - Parameter host: The address of this machine to listen on.
+    package static func withMoto(
+        on host: String = "127.0.0.1",
+        _ body: (S3Server) async throws -> Void
+    ) async throws {
         let python = PythonClients.python
         let port = freePorts(1)[0]
         try require("moto", isThere: python != nil)
         let program = try Program(
             python ?? "",
-            ["-m", "moto.server", "-H", "127.0.0.1", "-p", "\(port)"],
+            ["-m", "moto.server", "-H", host, "-p", "\(port)"],
             // From then on whoever asks must say who he is.
             environment: ["INITIAL_NO_AUTH_ACTION_COUNT": "3"],
             directory: "/"
@@ -97,7 +101,7 @@ package struct S3Server: Sendable {
             if !program.isRunning { throw NotInTime(description: "moto ended: \(program.errors)") }
             return program.errors.contains("Running on")
         }
-        let endpoint = "http://127.0.0.1:\(port)"
+        let endpoint = "http://\(host):\(port)"
         let keys = try await Program.run(
             python ?? "",
             ["-c", preparation, endpoint, bucket, region],

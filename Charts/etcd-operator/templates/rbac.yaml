@@ -16,10 +16,10 @@ metadata:
   labels: {{- $labels | nindent 4 }}
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters]
+    resources: [etcdclusters, etcdbackups]
     verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/status]
+    resources: [etcdclusters/status, etcdbackups/status]
     verbs: [patch]
   - apiGroups: [""]
     resources: [pods, persistentvolumeclaims]

@@ -80,6 +80,7 @@ final class ClusterObserver {
         seen.disks = space.others
         seen.expiredTrash = await volumes.expiredTrash(of: record)
         seen.backups = await backups?.observe(seen.spec.backup)
+        seen.backupsAbsence = await backups?.absence()
         seen.prepared = await backups?.preparedRestore()
 
         if memberHistories.isEmpty {

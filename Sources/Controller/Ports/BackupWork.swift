@@ -28,4 +28,11 @@ package protocol BackupReader: Sendable {
 
     /// The progress of a running fetch, which an earlier operator may have started.
     func fetchProgress() async -> String?
+
+    /// Why no job can run now, and the other results may be stale or empty.
+    func absence() async -> Absence?
+}
+
+extension BackupReader {
+    package func absence() async -> Absence? { nil }
 }

@@ -20,6 +20,8 @@ package struct ClusterContext: Sendable {
     package let annotations: @Sendable () -> [String: String]
     package let clocks: Clocks
     package let logger: Logger
+    /// The cached EtcdBackups that name the cluster.
+    var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
 
     package init(
         name: ClusterName,

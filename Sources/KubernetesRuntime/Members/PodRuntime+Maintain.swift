@@ -30,6 +30,7 @@ extension PodRuntime {
         if let next = record.clusterBeingBuilt {
             await ensure(next.members[0], in: next, isNew: true, blocker: blocker)
         }
+        await maintainWork(record, blocker: blocker)
         for pod in context.pods() where pod.labels[MetadataKey.uid] == record.uid {
             guard pod.labels[MetadataKey.member] == pod.name, !names.contains(pod.name) else {
                 continue

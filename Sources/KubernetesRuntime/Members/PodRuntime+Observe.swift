@@ -9,6 +9,7 @@ extension PodRuntime {
     package func refresh() async throws(OperatorError) {
         guard let record = memory.withLock({ $0.record }) else { return }
         await withTaskGroup(of: Void.self) { group in
+            group.addTask { await self.inspectWork(record) }
             for member in record.members {
                 group.addTask { await self.inspect(member.name, in: record) }
             }

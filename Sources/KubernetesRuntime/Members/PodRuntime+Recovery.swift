@@ -24,11 +24,20 @@ extension PodRuntime {
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        guard let recovery = record.recovery, recovery.restore == nil,
-            let survivor = recovery.source?.survivor
-        else { throw unsupported("restoring a backup") }
+        guard let recovery = record.recovery, let survivor = recovery.source?.survivor else {
+            throw OperatorError(.state, "no surviving member was selected", at: location)
+        }
         await awaitAgent(of: member.name, in: record)
-        let digest = try await copySnapshot(snapshot.snapshot, from: survivor, to: member.name)
+        let digest: String
+        if let restore = recovery.restore {
+            digest = try await copyFetchedSnapshot(of: restore, to: member.name, in: record)
+        } else {
+            digest = try await copySnapshot(
+                snapshot.snapshot,
+                from: .member(survivor),
+                to: .member(member.name)
+            )
+        }
         let order = Order.seed(
             member: member,
             snapshot: snapshot,
@@ -37,6 +46,7 @@ extension PodRuntime {
             record: record
         )
         try await send(order, to: member.name)
+        try await copySafetyBackup(of: record)
     }
 
     /// Waits up to a minute. If the agent stays away, the next order says why.
@@ -46,25 +56,6 @@ extension PodRuntime {
             await inspect(member, in: record)
             if isReachable(member) || !entry(of: member).absence.isTransient { return }
             try? await Task.sleep(for: .milliseconds(250))
-        }
-    }
-
-    /// Returns the snapshot's SHA-256, as the source computed it.
-    private func copySnapshot(
-        _ path: String,
-        from source: String,
-        to target: String
-    ) async throws(OperatorError) -> String {
-        var offset: Int64 = 0
-        while true {
-            let result = try await send(.readSnapshot(path: path, offset: offset), to: source)
-            let chunk = try result.required(\.chunk)
-            try await send(.writeSnapshot(chunk: chunk, offset: offset), to: target)
-            if let digest = result.sha256 { return digest }
-            guard chunk.count > 0 else {
-                throw OperatorError(.control, "the snapshot of \(source) ends without a checksum")
-            }
-            offset += Int64(chunk.count)
         }
     }
 
@@ -112,9 +103,4 @@ extension PodRuntime {
             remedy: "fix that, or delete \(location(of: member)), which holds only a copy"
         )
     }
-
-    /// Only a restore has a safety backup or a fetched snapshot, and `seed` refuses restores.
-    package func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError) {}
-
-    package func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError) {}
 }

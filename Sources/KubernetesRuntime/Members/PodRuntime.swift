@@ -51,6 +51,8 @@ package final class PodRuntime: Runtime, Volumes {
     let context: ClusterContext
     let records: ConfigMapRecords
     let memory = Mutex(State())
+    let work = Mutex(WorkState())
+    let isSendingWork = Atomic<Bool>(false)
 
     package init(context: ClusterContext, records: ConfigMapRecords) {
         self.context = context

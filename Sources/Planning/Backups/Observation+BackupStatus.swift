@@ -9,7 +9,8 @@ extension Observation {
         guard let backup = backups.requested[request] else {
             return .init(
                 .pending,
-                message: backups.underWay ?? backups.failure ?? hindranceToBackups
+                message: backupsAbsence?.message ?? backups.underWay ?? backups.failure
+                    ?? hindranceToBackups
             )
         }
         var status = EtcdBackup.Status(.taken)
@@ -42,7 +43,7 @@ extension Observation {
         status.next = backups.next
         status.underWay = backups.underWay ?? backups.drilling
         status.message = backups.failure ?? backups.problems.first ?? backups.zoneProblem
-        status.message = status.message ?? backups.warnings.first
+        status.message = backupsBlocker ?? status.message ?? backups.warnings.first
         if spec.backup.continuous.isEnabled, let log = backups.log {
             let gap = log.gap(at: now.wall) ?? backups.closedGap
             status.log = BackupStatus.Log(
@@ -64,6 +65,9 @@ extension Observation {
     func backupHealth(
         _ backups: BackupObservation
     ) -> ConditionValue {
+        if let absence = backupsAbsence, !absence.isTransient || backups.last == nil {
+            return (absence.isTransient ? .unknown : .false, .backupUnavailable, absence.message)
+        }
         var trouble = backups.failure.map { ": \($0)" } ?? ""
         if let failure = backups.failure, backups.last != nil {
             let when = backups.tried.map { " at \(Timestamp(seconds: $0.seconds))" } ?? ""

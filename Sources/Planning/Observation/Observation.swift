@@ -58,6 +58,8 @@ package struct Observation: Hashable, Sendable {
     package var fleet: FleetObservation
     /// Nil if the spec has no backup store.
     package var backups: BackupObservation?
+    /// Why no backup job can run now. Meanwhile `backups` is stale or empty, and proves nothing.
+    package var backupsAbsence: Absence?
     /// The names of the `EtcdBackup` resources declared for this cluster.
     package var backupRequests: [String] = []
     /// Warnings about the declared spec. They are only reported, and never affect the plan.

@@ -9,7 +9,7 @@ extension ClusterView {
             default: false
             }
         }
-        if endsService { return [] }
+        if endsService || seen.backupsAbsence != nil { return [] }
         return [
             dueBackup.map(BackgroundJob.take) ?? (isStoreCheckDue ? .checkStore : nil),
             isDeltaLogDue ? .writeDeltaLog : nil,

@@ -114,6 +114,9 @@ extension ClusterView {
                 + "the data up to revision \(salvaged.revision)"
             return .act(.dropRestore, because: why)
         }
+        if let absence = absenceOfDeltaLog(during: recovery) {
+            return .wait(for: "the state of the delta log", because: absence.message)
+        }
         guard let wanted = restoreBeyondSurvivor else {
             return .act(.buildSeed, because: recovery.why)
         }

@@ -65,7 +65,8 @@ extension ClusterView {
         } else if record.isAdopting {
             findings.note(.underway, .adopting, rolloutProgress)
         } else if let edit = editAwaitingBackup {
-            let failure = seen.backups?.failure.map { ": \($0)" }
+            let cause: String? = seen.backupsBlocker ?? seen.backups?.failure
+            let failure = cause.map { ": \($0)" }
             let message =
                 "\(rollout) is waiting for a backup because \(edit) changed\(failure ?? "") (to "
                 + "skip the backup, set spec.upgrade.backupFirst: Never)"

@@ -17,6 +17,11 @@ extension ClusterView {
     func beginRestore(_ wanted: ClusterSpec.Restore, _ findings: inout Findings) -> [Proposal] {
         let origin = RestoreOrigin(id: wanted.id)
         guard let prepared = seen.fetched(for: wanted) else {
+            if let blocker = seen.backupsBlocker {
+                let reason: Reason = origin == .earlierCluster ? .bootstrapBlocked : .restoreFailed
+                findings.note(.unmet, reason, "cannot read backups: \(blocker)")
+                return []
+            }
             let reason: Reason =
                 origin == .earlierCluster ? .checkingBackupStore : .restorePreparing
             findings.note(.underway, reason, origin.preparation)

@@ -16,6 +16,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case backupFailing = "BackupFailing"
     case backupOverdue = "BackupOverdue"
     case backupTaken = "BackupTaken"
+    case backupUnavailable = "BackupUnavailable"
     case binaryMissing = "BinaryMissing"
     case binaryReplaced = "BinaryReplaced"
     case bootstrapBlocked = "BootstrapBlocked"

@@ -1,0 +1,66 @@
+package import ClusterAPI
+import Controller
+package import KubernetesAPI
+import Logging
+
+extension APIResource {
+    static let etcdBackups = APIResource(
+        group: APIResource.etcdClusters.group,
+        version: APIResource.etcdClusters.version,
+        plural: EtcdBackup.plural,
+        kind: EtcdBackup.kind
+    )
+}
+
+extension EtcdBackup {
+    /// The API server has validated the object. Of its status, only the phase `Taken` is read.
+    init(served object: Object) {
+        self.init(
+            metadata: Metadata(name: object.name, namespace: object.namespace, uid: object.uid)
+        )
+        spec.cluster = object["spec", "cluster"].stringValue ?? ""
+        if object.statusPhase == Status.Phase.taken.rawValue { status = Status(.taken) }
+    }
+
+    /// Sorted by name.
+    package static func requests(for cluster: ClusterName, in objects: [Object]) -> [EtcdBackup] {
+        let all: [EtcdBackup] = objects.map { EtcdBackup(served: $0) }
+        return all.filter { $0.cluster == cluster }.sorted { $0.metadata.name < $1.metadata.name }
+    }
+
+    /// Does nothing if the object has been deleted.
+    func publishStatus(to api: any APIServer) async throws(OperatorError) {
+        guard let status else { return }
+        var object = Object.named(metadata.name, in: metadata.namespace)
+        object["metadata", "uid"] = .string(metadata.uid)
+        object["status"] = Object(FieldTree(encoding: status))
+        do throws(APIError) {
+            try await api.apply(.etcdBackups, object, status: true)
+        } catch {
+            if error.isNotFound || error.isConflict { return }
+            throw OperatorError(.state, error.description)
+        }
+    }
+}
+
+/// Gives a status to the EtcdBackups that no worker will see, because their cluster does not exist.
+func reportUnmatched(
+    _ backups: Informer,
+    _ clusters: Informer,
+    api: any APIServer,
+    logger: Logger
+) async {
+    for object in backups.objects where object.statusPhase.isEmpty {
+        var request = EtcdBackup(served: object)
+        let cluster = clusters.object(namespace: object.namespace, name: request.spec.cluster)
+        guard cluster == nil else { continue }
+        let message = "EtcdCluster \(request.cluster) does not exist"
+        request.status = EtcdBackup.Status(.pending, message: message)
+        do throws(OperatorError) {
+            try await request.publishStatus(to: api)
+        } catch {
+            logger.warning("cannot write an EtcdBackup's status", metadata: ["error": "\(error)"])
+            return
+        }
+    }
+}

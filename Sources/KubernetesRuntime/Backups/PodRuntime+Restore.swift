@@ -1,0 +1,120 @@
+import Agent
+import ClusterAPI
+package import Controller
+package import Planning
+import Synchronization
+
+/// A restore: the fetched snapshot goes from the work Pod to the seed, and the survivor's snapshot
+/// goes to the work Pod as the safety backup.
+extension PodRuntime {
+    /// Where a snapshot is read or written.
+    enum SnapshotHolder {
+        case member(String)
+        case work
+    }
+
+    /// Returns the snapshot's SHA-256, as the source computed it.
+    func copySnapshot(
+        _ path: String,
+        from source: SnapshotHolder,
+        to target: SnapshotHolder
+    ) async throws(OperatorError) -> String {
+        var offset: Int64 = 0
+        while true {
+            let result: OrderResult
+            switch source {
+            case .member(let name):
+                result = try await send(.readSnapshot(path: path, offset: offset), to: name)
+            case .work: result = try await sendWork(.readSnapshot(path: path, offset: offset))
+            }
+            let chunk = try result.required(\.chunk)
+            switch target {
+            case .member(let name):
+                try await send(.writeSnapshot(chunk: chunk, offset: offset), to: name)
+            case .work: try await sendWork(.writeSnapshot(chunk: chunk, offset: offset))
+            }
+            if let digest = result.sha256 { return digest }
+            guard chunk.count > 0 else {
+                throw OperatorError(.control, "the snapshot \(path) ends without a checksum")
+            }
+            offset += Int64(chunk.count)
+        }
+    }
+
+    func copyFetchedSnapshot(
+        of restore: PreparedRestore,
+        to seed: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> String {
+        let path: String
+        do throws(OperatorError) {
+            if let fetched = fetchedPath(of: restore) {
+                path = fetched
+            } else {
+                path = try await fetchAgain(restore, in: record)
+            }
+        } catch {
+            // With this code, an automatic restore eventually falls back to the survivor.
+            throw OperatorError(.process, "cannot read \(restore.source): \(error)")
+        }
+        return try await copySnapshot(path, from: .work, to: .member(seed))
+    }
+
+    private func fetchedPath(of restore: PreparedRestore) -> String? {
+        let known = work.withLock { $0 }
+        guard known.isReachable, let found = known.report?.prepared, found.failure == nil,
+            found.id == restore.id, found.backup == restore.backup,
+            found.revision == restore.revision, found.hasHash == restore.hasHash
+        else { return nil }
+        return found.snapshot
+    }
+
+    /// The work PVC was replaced after the restore began. Only the recorded data may be restored
+    /// (safety rule 2).
+    private func fetchAgain(
+        _ restore: PreparedRestore,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> String {
+        var wanted = ClusterSpec.Restore()
+        wanted.id = restore.id
+        wanted.backup = "latest"
+        if let declared = record.accepted.spec.restore, declared.id == restore.id {
+            wanted = declared
+        }
+        try await runJob(.fetch(wanted), observing: record)
+        if let path = fetchedPath(of: restore) { return path }
+        throw OperatorError(
+            .store,
+            "the fetched snapshot was lost, and the store now yields another one",
+            remedy: "change spec.restore.id to start over"
+        )
+    }
+
+    /// Runs before the new cluster replaces the old one: only until then is the survivor's Pod
+    /// maintained, and can the restore be canceled (safety rule 8).
+    func copySafetyBackup(of record: ClusterRecord) async throws(OperatorError) {
+        guard let recovery = record.recovery, let restore = recovery.restore,
+            let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor,
+            let next = record.clusterBeingBuilt
+        else { return }
+        if entry(of: survivor).volume.state == .gone {
+            let message = "restore \(restore.id) has no safety backup: \(survivor) lost its data"
+            return await records.publisher.warn(.salvageSkipped, message)
+        }
+        let digest = try await copySnapshot(salvaged.snapshot, from: .member(survivor), to: .work)
+        try await sendWork(.keepSafetyBackup(record: next, sha256: digest))
+    }
+
+    /// `seed` has done this.
+    package func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError) {}
+
+    package func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError) {
+        guard restore != nil else { return }
+        do throws(OperatorError) {
+            try await sendWork(.clearFetchedSnapshot)
+        } catch {
+            // Clients are waiting, and the planner drops an unused snapshot later.
+            warn("cannot delete the fetched snapshot", error)
+        }
+    }
+}

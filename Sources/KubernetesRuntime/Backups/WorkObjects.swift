@@ -1,0 +1,135 @@
+import Agent
+import ClusterAPI
+import KubernetesAPI
+import Planning
+
+extension MetadataKey {
+    /// `work` on the work Pod and its PVCs.
+    static let role = "etcd-operator.dev/role"
+    /// On a work PVC: an agent has responded from it.
+    static let used = "etcd-operator.dev/used"
+}
+
+/// Builds the Pod that runs a cluster's backup jobs, and its PVC.
+struct WorkObjects: Sendable {
+    private let record: ClusterRecord
+    private let objects: ClusterObjects
+    private let template: PodTemplate
+    private let pullPolicy: String?
+    let mounts: WorkMounts
+
+    init(_ record: ClusterRecord, context: ClusterContext) {
+        self.record = record
+        objects = ClusterObjects(record, owner: context.owner)
+        pullPolicy = context.pullPolicy
+        mounts = WorkMounts(record.accepted.spec)
+        // No rollout applies: the Pod has the operator's image and the latest `spec.pod`.
+        var current = record
+        current.members = []
+        current.incarnation = 1
+        current.applied.spec.pod = record.accepted.spec.pod
+        var unlaunched = record.members[0]
+        unlaunched.launch = nil
+        unlaunched.next = nil
+        template = PodTemplate(of: unlaunched, in: current, defaultImage: context.memberImage)
+    }
+
+    var name: String { record.workPodName }
+
+    // MARK: - PVC
+
+    func claim(number: Int) -> Object {
+        var claim = objects.claim(of: name, storage: record.accepted.spec.storage)
+        claim["metadata", "name"] = .string("\(objects.claimName(of: name))-\(number)")
+        claim["metadata", "labels", MetadataKey.member] = .null
+        claim["metadata", "labels", MetadataKey.role] = "work"
+        return claim
+    }
+
+    /// Nil unless the PVC is a work PVC of this cluster.
+    func number(of claim: Object) -> Int? {
+        let prefix = "\(objects.claimName(of: name))-"
+        guard claim.labels[MetadataKey.uid] == record.uid, claim.name.hasPrefix(prefix) else {
+            return nil
+        }
+        return Int(claim.name.dropFirst(prefix.count))
+    }
+
+    /// The PVC that the Pod should have; nil if it needs a new one.
+    func currentClaim(in claims: [Object]) -> Object? {
+        let own: [Object] = claims.filter { number(of: $0) != nil }
+        let newest = own.max { (number(of: $0) ?? 0) < (number(of: $1) ?? 0) }
+        guard let newest, newest.labels[MetadataKey.trash] == nil else { return nil }
+        return newest.isTerminating || newest.isClaimLost ? nil : newest
+    }
+
+    // MARK: - Pod
+
+    /// Covers the inputs rather than the rendered Pod.
+    var fingerprint: String {
+        var parts: [String] = [template.fingerprint, mounts.claim?.name ?? ""]
+        parts.append(record.accepted.spec.backup.serviceAccountName ?? "")
+        for secret in mounts.secrets { parts.append(secret.name) }
+        return String(sha256(of: parts.joined(separator: "\n")).prefix(16))
+    }
+
+    /// A member's Pod, without what makes it a member or keeps members apart.
+    func pod(on claim: Object) -> Object {
+        var pod = objects.pod(of: name, template: template, pullPolicy: pullPolicy)
+        for key in [MetadataKey.member, MetadataKey.incarnation, MetadataKey.voter] {
+            pod["metadata", "labels", key] = .null
+        }
+        pod["metadata", "labels", MetadataKey.role] = "work"
+        pod["metadata", "annotations", MetadataKey.template] = .string(fingerprint)
+        pod["spec", "affinity", "podAntiAffinity"] = .null
+        pod["spec", "topologySpreadConstraints"] = .null
+        if let account = record.accepted.spec.backup.serviceAccountName {
+            pod["spec", "serviceAccountName"] = .string(account)
+        }
+
+        var container = pod["spec", "containers"].items[0]
+        var volumes = pod["spec", "volumes"].items
+        var volumeMounts = container["volumeMounts"].items
+        let statePath = volumeMounts[0]["mountPath"]
+        volumes[0]["persistentVolumeClaim", "claimName"] = .string(claim.name)
+        for (index, secret) in mounts.secrets.enumerated() {
+            let volume = Object.string("store-secret-\(index)")
+            volumes.append(["name": volume, "secret": ["secretName": .string(secret.name)]])
+            volumeMounts.append(["name": volume, "mountPath": .string(secret.mountPath)])
+        }
+        if let store = mounts.claim {
+            let source: Object = ["claimName": .string(store.name)]
+            volumes.append(["name": "store", "persistentVolumeClaim": source])
+            volumeMounts.append(["name": "store", "mountPath": .string(store.mountPath)])
+        }
+        var variables = container["env"].items
+        variables.append(["name": "WRITER_PLACE", "value": .string("\(claim.name)/\(claim.uid)")])
+        variables.append(["name": .string(WorkMounts.stateVariable), "value": statePath])
+        var arguments = container["args"].items
+        arguments.append("--work")
+        container["args"] = .list(arguments)
+        container["env"] = .list(variables)
+        container["volumeMounts"] = .list(volumeMounts)
+        container["ports"] = .null
+        pod["spec", "containers"] = [container]
+        pod["spec", "volumes"] = .list(volumes)
+        return pod
+    }
+}
+
+extension ClusterRecord {
+    var workPodName: String { "\(name)-work" }
+
+    var wantsWorkPod: Bool {
+        if accepted.spec.backup.store.isThere || recovery?.restore != nil { return true }
+        guard let restore = accepted.spec.restore else { return false }
+        return !hasRestored(restore.id)
+    }
+}
+
+extension Object {
+    /// The PVC that this work Pod keeps its state on.
+    var workClaimName: String? {
+        self["spec", "volumes"].items.first?["persistentVolumeClaim", "claimName"].stringValue
+    }
+}

@@ -1,0 +1,63 @@
+import Agent
+package import ClusterAPI
+package import Controller
+package import Planning
+import Synchronization
+
+/// Runs backup jobs in the work Pod, and reads their results from its last report.
+package struct WorkPodBackups: BackupWork, BackupReader {
+    private let runtime: PodRuntime
+
+    package init(_ runtime: PodRuntime) {
+        self.runtime = runtime
+    }
+
+    private var state: WorkState { runtime.work.withLock { $0 } }
+
+    // MARK: - Jobs
+
+    package func run(_ job: BackgroundJob) async throws(OperatorError) {
+        try await runtime.runJob(job)
+    }
+
+    package func cancelFetch() async {
+        do throws(OperatorError) {
+            try await runtime.sendWork(.cancelFetch)
+        } catch {
+            runtime.warn("cannot cancel the fetch of a snapshot", error)
+        }
+    }
+
+    package func dropFetchedSnapshot() async throws(OperatorError) {
+        try await runtime.sendWork(.dropFetchedSnapshot)
+    }
+
+    // MARK: - Results
+
+    /// Never nil with a store: the planner would skip the backup that a rollout requires.
+    package func observe(_ spec: ClusterSpec.Backup) async -> BackupObservation? {
+        guard spec.store.isThere else { return nil }
+        let known = state
+        if known.store == spec.store, let backups = known.report?.backups { return backups }
+        return BackupObservation(store: runtime.records.publisher.latest?.backup?.store ?? "")
+    }
+
+    package func absence() async -> Absence? { state.absence }
+
+    package func lastBackup() async -> (summary: String, pruneWarning: String?)? {
+        guard let report = state.report, let summary = report.lastBackup else { return nil }
+        return (summary, report.pruneWarning)
+    }
+
+    package func lastDrill() async -> DrillObservation? { state.report?.lastDrill }
+
+    /// Only from a current report: no member is stopped for a snapshot that is out of reach.
+    package func preparedRestore() async -> PreparedRestore? { currentReport?.prepared }
+
+    package func fetchProgress() async -> String? { currentReport?.fetchProgress }
+
+    private var currentReport: WorkReport? {
+        let known = state
+        return known.isReachable ? known.report : nil
+    }
+}

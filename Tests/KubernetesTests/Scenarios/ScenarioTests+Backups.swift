@@ -1,0 +1,141 @@
+import EtcdClient
+import EtcdProto
+import Foundation
+import NIOCore
+import NIOPosix
+import SwiftProtobuf
+import TestKit
+import Testing
+
+extension ScenarioTests {
+    /// The address of the bridge that .ci/kube-lab creates. The tests run in its network.
+    private static let labAddress = "10.200.0.1"
+
+    /// Restores drop the writer's latest keys, so marker keys are checked instead of steps.
+    @Test(.allScenarios, .kubeLab)
+    func `continuous backups to S3 restore a point in time and a total loss`() async throws {
+        try await S3Server.withMoto(on: Self.labAddress) { server in
+            try await ScenarioCluster.run("s3") { cluster in
+                try await cluster.step("take an EtcdBackup") {
+                    try await cluster.backUp(to: server)
+                }
+                try await cluster.putAndAwaitLog("before")
+                try await Task.sleep(for: .seconds(3))
+                let time = ISO8601DateFormatter().string(from: Date())
+                try await Task.sleep(for: .seconds(3))
+                try await cluster.putAndAwaitLog("after")
+                try await cluster.patch(
+                    #"{"restore":{"id":"undo","from":{"backup":"latest"},"to":{"time":"\#(time)"}}}"#
+                )
+                try await cluster.awaitIncarnation(2, markers: ["before"])
+
+                try await cluster.putAndAwaitLog("last")
+                let members = try await cluster.namespace.pods("etcd-operator.dev/member")
+                try await cluster.destroyVolumes(of: members)
+                try await cluster.awaitIncarnation(3, markers: ["before", "last"])
+            }
+        }
+    }
+
+    @Test(.allScenarios)
+    func `a scheduled backup to a PVC passes its drill`() async throws {
+        try await ScenarioCluster.run("drill") { cluster in
+            try await cluster.step("report the missing PVC") {
+                try await cluster.patch(
+                    """
+                    {"backup":{"schedule":"@hourly","verify":{"schedule":"@daily"},\
+                    "store":{"pvc":{"claimName":"backups"}}}}
+                    """
+                )
+                let reason = #"{.status.conditions[?(@.type=="BackupHealthy")].reason}"#
+                try await pollKubernetes("the status says that backups are unavailable") {
+                    try await cluster.get(reason) == "BackupUnavailable"
+                }
+            }
+            try await cluster.step("back up and drill") {
+                try await cluster.namespace.apply(
+                    """
+                    apiVersion: v1
+                    kind: PersistentVolumeClaim
+                    metadata: {name: backups}
+                    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+                    """
+                )
+                try await pollKubernetes("the drill has passed") {
+                    try await cluster.get("{.status.backup.drill.seconds}") != ""
+                }
+            }
+        }
+    }
+}
+
+extension ScenarioCluster {
+    fileprivate func backUp(to server: S3Server) async throws {
+        try await namespace.apply(
+            """
+            apiVersion: v1
+            kind: Secret
+            metadata: {name: s3}
+            stringData:
+              AWS_ACCESS_KEY_ID: "\(server.accessKey)"
+              AWS_SECRET_ACCESS_KEY: "\(server.secretKey)"
+            ---
+            apiVersion: etcd-operator.dev/v1alpha1
+            kind: EtcdBackup
+            metadata: {name: first}
+            spec: {cluster: quickstart}
+            """
+        )
+        try await patch(
+            """
+            {"healing":{"dataLoss":{"policy":"Automatic","after":"5s"}},\
+            "backup":{"continuous":{"enabled":true,"flushInterval":"1s"},\
+            "store":{"s3":{"bucket":"\(S3Server.bucket)","region":"\(S3Server.region)",\
+            "endpoint":"\(server.endpoint)","credentialsSecretRef":{"name":"s3"}}}}}
+            """
+        )
+        try await pollKubernetes("the EtcdBackup is taken") {
+            try await namespace.get("etcdbackup/first", "{.status.phase}") == "Taken"
+        }
+    }
+
+    private func connectToService() -> EtcdClient {
+        let endpoint = "http://quickstart.\(namespace.name).svc:2379"
+        return EtcdClient(endpoint: endpoint, group: MultiThreadedEventLoopGroup.singleton)
+    }
+
+    /// Writes a marker, and waits until the delta log has saved it.
+    fileprivate func putAndAwaitLog(_ marker: String) async throws {
+        var request = PutRequest()
+        request.key = Data("marker/\(marker)".utf8)
+        var revision: Int64 = 0
+        try await pollKubernetes("\(marker) is written") {
+            let client = connectToService()
+            let response = try? await client.put(request, timeout: .seconds(2))
+            await client.close()
+            revision = response?.header.revision ?? 0
+            return revision > 0
+        }
+        try await pollKubernetes("the delta log has revision \(revision)") {
+            let saved = try await get("{.status.backup.log.revision}")
+            return (Int64(saved) ?? 0) >= revision
+        }
+    }
+
+    /// Waits until a restore has rebuilt the cluster with exactly these markers, in key order.
+    fileprivate func awaitIncarnation(_ number: Int, markers: [String]) async throws {
+        try await pollKubernetes("the cluster is in incarnation \(number)") {
+            try await get("{.status.incarnation}") == String(number)
+        }
+        try await waitUntilReady()
+        var request = RangeRequest()
+        request.key = Data("marker/".utf8)
+        request.rangeEnd = Data("marker0".utf8)
+        let client = connectToService()
+        defer { Task { await client.close() } }
+        let response = try await client.range(request)
+        let found: [String] = response.kvs.map { String(decoding: $0.key, as: UTF8.self) }
+        let expected: [String] = markers.map { "marker/\($0)" }
+        if found != expected { throw ScenarioFailure("found \(found) instead of \(expected)") }
+    }
+}
