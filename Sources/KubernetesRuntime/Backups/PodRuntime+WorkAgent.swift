@@ -100,12 +100,6 @@ extension PodRuntime {
     @discardableResult
     func sendWork(_ order: WorkOrder) async throws(OperatorError) -> OrderResult {
         let uid = try currentRecord().uid
-        // Jobs start concurrently, and the agent refuses an order that a later one has overtaken.
-        while isSendingWork.exchange(true, ordering: .acquiring) {
-            if Task.isCancelled { throw OperatorError(.control, "the operator is stopping") }
-            try? await Task.sleep(for: .milliseconds(20))
-        }
-        defer { isSendingWork.store(false, ordering: .releasing) }
         let known = work.withLock { $0 }
         guard known.isReachable, let agent = known.agent else {
             throw OperatorError(.control, known.absence?.message ?? "the cluster has no work Pod")

@@ -27,7 +27,7 @@ struct WorkObjects: Sendable {
         var current = record
         current.members = []
         current.incarnation = 1
-        current.applied.spec.pod = record.accepted.spec.pod
+        current.applied = record.accepted
         var unlaunched = record.members[0]
         unlaunched.launch = nil
         unlaunched.next = nil
@@ -90,7 +90,7 @@ struct WorkObjects: Sendable {
         var container = pod["spec", "containers"].items[0]
         var volumes = pod["spec", "volumes"].items
         var volumeMounts = container["volumeMounts"].items
-        let statePath = volumeMounts[0]["mountPath"]
+        let statePath = volumeMounts[0]["mountPath"].stringValue ?? ""
         volumes[0]["persistentVolumeClaim", "claimName"] = .string(claim.name)
         for (index, secret) in mounts.secrets.enumerated() {
             let volume = Object.string("store-secret-\(index)")
@@ -103,8 +103,11 @@ struct WorkObjects: Sendable {
             volumeMounts.append(["name": "store", "mountPath": .string(store.mountPath)])
         }
         var variables = container["env"].items
-        variables.append(["name": "WRITER_PLACE", "value": .string("\(claim.name)/\(claim.uid)")])
-        variables.append(["name": .string(WorkMounts.stateVariable), "value": statePath])
+        var environment = WorkMounts.environment(volume: statePath, namespace: record.namespace)
+        environment["WRITER_PLACE"] = "\(claim.name)/\(claim.uid)"
+        for (key, value) in environment.sorted(by: { $0.key < $1.key }) {
+            variables.append(["name": .string(key), "value": .string(value)])
+        }
         var arguments = container["args"].items
         arguments.append("--work")
         container["args"] = .list(arguments)

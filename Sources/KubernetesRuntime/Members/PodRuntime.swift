@@ -52,7 +52,6 @@ package final class PodRuntime: Runtime, Volumes {
     let records: ConfigMapRecords
     let memory = Mutex(State())
     let work = Mutex(WorkState())
-    let isSendingWork = Atomic<Bool>(false)
 
     package init(context: ClusterContext, records: ConfigMapRecords) {
         self.context = context

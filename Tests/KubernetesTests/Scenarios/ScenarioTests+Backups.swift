@@ -24,9 +24,9 @@ extension ScenarioTests {
                 let time = ISO8601DateFormatter().string(from: Date())
                 try await Task.sleep(for: .seconds(3))
                 try await cluster.putAndAwaitLog("after")
-                try await cluster.patch(
-                    #"{"restore":{"id":"undo","from":{"backup":"latest"},"to":{"time":"\#(time)"}}}"#
-                )
+                let target = #"{"time":"\#(time)"}"#
+                let restore = #"{"id":"undo","from":{"backup":"latest"},"to":\#(target)}"#
+                try await cluster.patch(#"{"restore":\#(restore)}"#)
                 try await cluster.awaitIncarnation(2, markers: ["before"])
 
                 try await cluster.putAndAwaitLog("last")
