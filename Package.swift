@@ -150,7 +150,8 @@ let package = Package(
             name: "Agent",
             dependencies: [
                 "Operator", "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI",
-                "Storage", "HTTPClient", "MutualTLS", "Hex", nioPosix, logging, crypto,
+                "Storage", "HTTPClient", "MutualTLS", "Hex", "BackupJobs", nioPosix, logging,
+                crypto,
             ]
         ),
 

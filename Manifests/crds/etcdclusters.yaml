@@ -80,7 +80,11 @@ spec:
                         type: string
                         pattern: ^[^\x00]+$
                         maxLength: 4095
-                        description: Path to the etcd binary, such as /usr/bin/etcd. A relative path is resolved against the directory of the spec file. A name such as etcd that is not a file in that directory is searched in the operator's PATH.
+                        description: Path to the etcd binary, such as /usr/bin/etcd. A relative path is resolved against the directory of the spec file. A name such as etcd that is not a file in that directory is searched in the operator's PATH. Not on Kubernetes.
+                      image:
+                        type: string
+                        maxLength: 4096
+                        description: Container image that has a statically linked etcd at /usr/local/bin/etcd, as upstream's does. Requires spec.engine.etcd.version. Kubernetes only.
                 default:
                   type: embedded
                 x-kubernetes-validations:
@@ -88,8 +92,8 @@ spec:
                   message: embedded may only be set when type is embedded
                 - rule: self.type == 'etcd' || !has(self.etcd)
                   message: etcd may only be set when type is etcd
-                - rule: self.type != 'etcd' || (has(self.etcd) && has(self.etcd.binary))
-                  message: etcd.binary is required when type is etcd
+                - rule: self.type != 'etcd' || (has(self.etcd) && (has(self.etcd.binary) || has(self.etcd.image)))
+                  message: etcd.image (on one machine, etcd.binary) is required when type is etcd
               adopt:
                 type: object
                 description: Adopts an unmanaged etcd cluster that is running on this machine. Managed members join one at a time, and one unmanaged member is removed for each.
@@ -135,7 +139,7 @@ spec:
                     maximum: 70368744177664
                     pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
                     maxLength: 32
-                    description: Size of each member's PersistentVolumeClaim. Defaults to four times the quota, and at least 1Gi. Existing volumes are not resized. Kubernetes only.
+                    description: Size of each member's PersistentVolumeClaim. Defaults to four times the quota, and at least 1Gi. Raising it expands existing volumes if their StorageClass allows that; they never shrink. Kubernetes only.
                     x-kubernetes-validations:
                     - rule: type(self) == int || (quantity(self).compareTo(quantity('64Mi')) >= 0 && quantity(self).compareTo(quantity('64Ti')) <= 0)
                       message: must be a number of bytes from 64Mi to 64Ti, such as 8Gi, 1.5Mi or 500M
@@ -528,7 +532,7 @@ spec:
                     default: UTC
                   store:
                     type: object
-                    description: Where backups are stored. Set either file or s3.
+                    description: Where backups are stored. Set one of file, s3 and pvc.
                     properties:
                       file:
                         type: object
@@ -593,6 +597,40 @@ spec:
                             type: string
                             maxLength: 4096
                             description: ID or ARN of the KMS key for serverSideEncryption aws:kms. Defaults to the AWS managed key.
+                          caSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of caFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA certificates of the endpoint, as PEM.
+                            x-kubernetes-validations:
+                            - rule: has(self.name) && has(self.key)
+                              message: name and key are required
+                          credentialsSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of credentialsFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds a file in the format of ~/.aws/credentials. If unset, the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN are used.
+                            x-kubernetes-validations:
+                            - rule: has(self.name)
+                              message: name is required
                         x-kubernetes-validations:
                         - rule: has(self.bucket) && has(self.region) && self.bucket != '' && self.region != ''
                           message: bucket and region are required
@@ -602,10 +640,32 @@ spec:
                           message: prefix must not have . or .. as a path segment
                         - rule: '!has(self.kmsKeyId) || (has(self.serverSideEncryption) && self.serverSideEncryption == ''aws:kms'')'
                           message: kmsKeyId requires serverSideEncryption aws:kms
+                        - rule: '!has(self.profile) || !has(self.credentialsSecretRef) || has(self.credentialsSecretRef.key)'
+                          message: profile requires credentialsSecretRef.key
+                      pvc:
+                        type: object
+                        description: Kubernetes only. Stores backups on a PersistentVolumeClaim, ideally ReadWriteMany.
+                        properties:
+                          claimName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Name of an existing claim in the cluster's namespace.
+                          path:
+                            type: string
+                            maxLength: 4096
+                            description: Directory on the volume, which is created if necessary. Defaults to its root.
+                        x-kubernetes-validations:
+                        - rule: has(self.claimName)
+                          message: claimName is required
+                        - rule: '!has(self.path) || !self.path.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: path must not have . or .. as a segment
                     default: {}
                     x-kubernetes-validations:
                     - rule: '!has(self.file) || !has(self.s3)'
                       message: file and s3 are mutually exclusive
+                    - rule: '!has(self.pvc) || (!has(self.file) && !has(self.s3))'
+                      message: pvc must not be set together with file or s3
                   retention:
                     type: object
                     description: Which backups to keep. The most recent backups are always kept.
@@ -645,6 +705,23 @@ spec:
                         pattern: ^[^\x00]+$
                         maxLength: 4095
                         description: Path to a file of encryption keys, one per line, each 32 random bytes in Base64 (`openssl rand -base64 32`). The first key encrypts new backups, and all keys are used to decrypt. To rotate, add a new key as the first line. Backups cannot be restored without their key.
+                      keySecretRef:
+                        type: object
+                        description: Kubernetes only. A Secret in place of keyFile.
+                        properties:
+                          name:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Name of a Secret in the cluster's namespace.
+                          key:
+                            type: string
+                            pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                            maxLength: 253
+                            description: Key that holds the encryption keys, in the format of keyFile.
+                        x-kubernetes-validations:
+                        - rule: has(self.name) && has(self.key)
+                          message: name and key are required
                     default: {}
                   objectives:
                     type: object
@@ -723,15 +800,20 @@ spec:
                         description: When to run restore drills, as a cron expression. A drill restores the latest backup and one other restorable point in time into a temporary member, and compares the result with what was saved. The first drill runs as soon as a backup exists. If empty, run drills with `etcd-operator backup verify --restore`.
                         default: ""
                     default: {}
+                  serviceAccountName:
+                    type: string
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                    maxLength: 253
+                    description: Kubernetes only. Service account of the Pod that takes backups, for cloud workload identity.
                 default:
                   schedule: ""
                 x-kubernetes-validations:
-                - rule: '!has(self.verify) || self.verify.schedule == '''' || (has(self.store) && (has(self.store.file) || has(self.store.s3)))'
-                  message: verify.schedule requires store.file or store.s3
-                - rule: self.schedule == '' || (has(self.store) && (has(self.store.file) || has(self.store.s3)))
-                  message: schedule requires store.file or store.s3
-                - rule: '!has(self.continuous) || !self.continuous.enabled || (has(self.store) && (has(self.store.file) || has(self.store.s3)))'
-                  message: continuous.enabled requires store.file or store.s3
+                - rule: '!has(self.verify) || self.verify.schedule == '''' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))'
+                  message: verify.schedule requires store.file, store.s3 or store.pvc
+                - rule: self.schedule == '' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))
+                  message: schedule requires store.file, store.s3 or store.pvc
+                - rule: '!has(self.continuous) || !self.continuous.enabled || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))'
+                  message: continuous.enabled requires store.file, store.s3 or store.pvc
               restore:
                 type: object
                 description: Restores the cluster from a backup, once per id. The operator stops all members, saves their current data, and starts the cluster from the backup with a new cluster ID. A cluster that does not exist yet is bootstrapped from the backup.
@@ -754,7 +836,7 @@ spec:
                         type: string
                         pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(/[a-z0-9]([a-z0-9-]*[a-z0-9])?)?$
                         maxLength: 127
-                        description: Cluster that the backup belongs to, as NAME or NAMESPACE/NAME. Defaults to this cluster. If this operator manages that cluster, the backup is read from that cluster's backup store, and otherwise from this cluster's.
+                        description: Cluster that the backup belongs to, as NAME or NAMESPACE/NAME. Defaults to this cluster. If this operator manages that cluster, the backup is read from that cluster's backup store; otherwise, and always on Kubernetes, from this cluster's.
                       file:
                         type: string
                         pattern: ^[^\x00]+$
@@ -796,7 +878,7 @@ spec:
             x-kubernetes-validations:
             - rule: '!has(self.auth) || !has(self.auth.credentialsFile) || (has(self.engine) && self.engine.type == ''etcd'')'
               message: 'auth.credentialsFile requires engine type etcd: embedded members do not support authentication'
-            - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3)))'
+            - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc)))'
               message: restore.from.backup requires backup.store or restore.from.cluster
           status:
             type: object

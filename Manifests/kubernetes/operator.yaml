@@ -19,10 +19,10 @@ metadata:
     app.kubernetes.io/instance: "etcd-operator"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters]
-    verbs: [list, watch]
+    resources: [etcdclusters, etcdbackups]
+    verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/status]
+    resources: [etcdclusters/status, etcdbackups/status]
     verbs: [patch]
   - apiGroups: [""]
     resources: [pods, persistentvolumeclaims]
