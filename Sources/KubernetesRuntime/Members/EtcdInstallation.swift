@@ -14,7 +14,9 @@ extension MemberImages.Etcd {
         guard var agent = containers.first else { return }
         let copier = "\(Self.directory)/copy-executable"
         let binary = "\(Self.directory)/etcd"
-        var mount: Object = ["name": "data", "subPath": "engine", "mountPath": .string(Self.directory)]
+        var mount: Object = [
+            "name": "data", "subPath": "engine", "mountPath": .string(Self.directory),
+        ]
 
         // Equal resources keep the Pod's QoS class, and satisfy a ResourceQuota.
         var base: Object = [:]

@@ -65,6 +65,17 @@ struct ScenarioCluster: Sendable {
         }
     }
 
+    /// The number of acknowledged writes so far.
+    var writes: Int { writer.count }
+
+    /// A step that restores the cluster: only the first `kept` writes must survive it.
+    func step(_ name: String, keeping kept: Int, _ body: () async throws -> Void) async throws {
+        try await step(name) {
+            try await body()
+            writer.forget(after: kept)
+        }
+    }
+
     func applySample() async throws {
         let sample = "\(repositoryRoot())/Manifests/samples/quickstart.yaml"
         try await namespace.kubectl("apply", "-f", sample)

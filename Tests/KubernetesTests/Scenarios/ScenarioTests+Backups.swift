@@ -11,7 +11,7 @@ extension ScenarioTests {
     /// The address of the bridge that .ci/kube-lab creates. The tests run in its network.
     private static let labAddress = "10.200.0.1"
 
-    /// Restores drop the writer's latest keys, so marker keys are checked instead of steps.
+    /// Every write before the restore's target, or before the last flush, must survive.
     @Test(.allScenarios, .kubeLab)
     func `continuous backups to S3 restore a point in time and a total loss`() async throws {
         try await S3Server.withMoto(on: Self.labAddress) { server in
@@ -19,6 +19,7 @@ extension ScenarioTests {
                 try await cluster.step("take an EtcdBackup") {
                     try await cluster.backUp(to: server)
                 }
+                let beforeTarget = cluster.writes
                 try await cluster.putAndAwaitLog("before")
                 try await Task.sleep(for: .seconds(3))
                 let time = ISO8601DateFormatter().string(from: Date())
@@ -26,13 +27,18 @@ extension ScenarioTests {
                 try await cluster.putAndAwaitLog("after")
                 let target = #"{"time":"\#(time)"}"#
                 let restore = #"{"id":"undo","from":{"backup":"latest"},"to":\#(target)}"#
-                try await cluster.patch(#"{"restore":\#(restore)}"#)
-                try await cluster.awaitIncarnation(2, markers: ["before"])
+                try await cluster.step("restore to a time", keeping: beforeTarget) {
+                    try await cluster.patch(#"{"restore":\#(restore)}"#)
+                    try await cluster.awaitIncarnation(2, markers: ["before"])
+                }
 
+                let flushed = cluster.writes
                 try await cluster.putAndAwaitLog("last")
                 let members = try await cluster.namespace.pods("etcd-operator.dev/member")
-                try await cluster.destroyVolumes(of: members)
-                try await cluster.awaitIncarnation(3, markers: ["before", "last"])
+                try await cluster.step("destroy all volumes", keeping: flushed) {
+                    try await cluster.destroyVolumes(of: members)
+                    try await cluster.awaitIncarnation(3, markers: ["before", "last"])
+                }
             }
         }
     }

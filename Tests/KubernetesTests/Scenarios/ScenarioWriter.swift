@@ -18,6 +18,11 @@ final class ScenarioWriter: Sendable {
 
     var count: Int { acknowledged.withLock { $0.count } }
 
+    /// Stops expecting the writes that were acknowledged after the first `count`, up to now.
+    func forget(after count: Int) {
+        acknowledged.withLock { $0.removeLast($0.count - count) }
+    }
+
     /// Writes about 20 keys per second until the task is canceled.
     func run() async {
         var client = connect()
