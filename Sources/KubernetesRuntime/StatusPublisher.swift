@@ -108,7 +108,8 @@ final class StatusPublisher: Sendable {
         var published = status
         for index in published.members.indices { published.members[index].processID = nil }
         var object = Object(FieldTree(encoding: published))
-        object["selector"] = .string("\(MetadataKey.cluster)=\(resource.name)")
+        let selector = "\(MetadataKey.cluster)=\(resource.name),\(MetadataKey.role)=member"
+        object["selector"] = .string(selector)
         object["observedGeneration"] = .integer(generation)
         var conditions = object["conditions"].items
         for index in conditions.indices {

@@ -167,6 +167,13 @@ extension PodRuntimeTests {
         let pod = try #require(server.object("Pod/db-work"))
         #expect(pod.labels["etcd-operator.dev/role"] == "work")
         #expect(pod.labels["etcd-operator.dev/incarnation"] == nil)
+        let peers = try #require(server.object("Service/db-peers"))
+        let member = try #require(server.object("Pod/db-0"))
+        let selector: [String: String] = peers["spec", "selector"].stringFields
+        let selectsMember = selector.allSatisfy { member.labels[$0.key] == $0.value }
+        let selectsWork = selector.allSatisfy { pod.labels[$0.key] == $0.value }
+        #expect(selectsMember)
+        #expect(!selectsWork)
 
         let first = "PersistentVolumeClaim/db-work-u1-1"
         var claim = try #require(server.object(first))

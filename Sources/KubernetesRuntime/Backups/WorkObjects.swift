@@ -4,8 +4,6 @@ import KubernetesAPI
 import Planning
 
 extension MetadataKey {
-    /// `work` on the work Pod and its PVCs.
-    static let role = "etcd-operator.dev/role"
     /// On a work PVC: an agent has responded from it.
     static let used = "etcd-operator.dev/used"
 }

@@ -8,6 +8,8 @@ enum MetadataKey {
     static let cluster = "etcd-operator.dev/cluster"
     static let uid = "etcd-operator.dev/uid"
     static let member = "etcd-operator.dev/member"
+    /// `member` on a member's Pod; `work` on the work Pod and its PVCs.
+    static let role = "etcd-operator.dev/role"
     static let incarnation = "etcd-operator.dev/incarnation"
     static let voter = "etcd-operator.dev/voter"
     static let trash = "etcd-operator.dev/trash"
@@ -61,6 +63,7 @@ package struct ClusterObjects: Sendable {
         // Members must find each other before any is ready.
         service["spec", "publishNotReadyAddresses"] = true
         service["spec", "selector"] = .strings(clusterLabels)
+        service["spec", "selector", MetadataKey.role] = "member"
         service["spec", "ports"] = [
             ["name": "client", "port": 2379], ["name": "peer", "port": 2380],
         ]
@@ -107,6 +110,7 @@ package struct ClusterObjects: Sendable {
         var labels = ["sidecar.istio.io/inject": "false"]
         labels.merge(settings.labels) { $1 }
         labels.merge(pod.labels) { $1 }
+        labels[MetadataKey.role] = "member"
         labels[MetadataKey.member] = member
         labels[MetadataKey.incarnation] = String(record.incarnation)
         labels[MetadataKey.voter] = String(isVoter(member))
