@@ -23,6 +23,10 @@ struct WorkVolume: Sendable {
         // Without launches, only this tells a restore that authentication would be dropped.
         if record.hasEmbeddedMembers, !spec.isEmbedded {
             local.accepted.spec.engine = ClusterSpec().engine
+        } else if !spec.isEmbedded, case .etcd(let version, _, _?) = record.applied.spec.engine {
+            // A drill runs this binary, and a restore asks it for its version.
+            let path = EtcdBinary.installedPath
+            local.accepted.spec.engine = .etcd(version: version, binary: path, image: nil)
         }
         // A launch names an image, which a job would take for a pinned binary.
         for index in local.members.indices {

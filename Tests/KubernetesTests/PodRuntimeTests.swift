@@ -186,6 +186,17 @@ extension PodRuntimeTests {
         #expect(server.object(first) != nil)
     }
 
+    @Test func `an etcd image that is not rolled out leaves the work Pod alone`() async throws {
+        let runtime = makeRuntime()
+        var record = recordWithStore()
+        server.put(["metadata": ["name": "backups"]], at: "PersistentVolumeClaim/backups")
+        await runtime.maintain(record)
+        let pod = try #require(server.object("Pod/db-work"))
+        record.accepted.spec.engine = .etcd(version: "3.6", binary: "", image: "missing:1")
+        await runtime.maintain(record)
+        #expect(server.object("Pod/db-work") == pod)
+    }
+
     @Test func `an EtcdBackup belongs to the cluster that it names in its namespace`() {
         var own: Object = ["metadata": ["name": "a", "namespace": "default"]]
         own["spec", "cluster"] = "db"

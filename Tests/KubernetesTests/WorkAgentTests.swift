@@ -84,6 +84,16 @@ private final class HeldWork: BackupWork {
         #expect(mounts.localSpec.backup.store.pvc == nil)
     }
 
+    @Test func `jobs use the etcd that the Pod has installed`() throws {
+        var declared = record()
+        declared.accepted.spec.engine = .etcd(version: "3.6", binary: "", image: "etcd:1")
+        declared.applied = declared.accepted
+        try observe(declared)
+        let stored = try root.cluster(declared.cluster).record()
+        let expected = ClusterSpec.Engine.etcd(version: "3.6", binary: "/opt/etcd/etcd")
+        #expect(stored?.accepted.spec.engine == expected)
+    }
+
     @Test func `no job starts until the Secret has its keys`() async throws {
         var secret = ClusterSpec.Backup.SecretRef()
         secret.name = "s3"

@@ -26,6 +26,8 @@ struct WorkObjects: Sendable {
         current.members = []
         current.incarnation = 1
         current.applied = record.accepted
+        // Its etcd is the members', so that a wrong image in the spec does not stop backups.
+        current.applied.spec.engine = record.applied.spec.engine
         var unlaunched = record.members[0]
         unlaunched.launch = nil
         unlaunched.next = nil

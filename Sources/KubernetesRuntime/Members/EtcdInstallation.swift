@@ -1,9 +1,10 @@
+import Agent
 import KubernetesAPI
 import Planning
 
 extension MemberImages.Etcd {
     /// A directory of the PVC. With an emptyDir, `kubectl drain` would refuse to evict the Pod.
-    private static let directory = "/opt/etcd"
+    private static let directory = EtcdBinary.directory
 
     /// Makes a Pod's agent run this etcd. Upstream's image has neither a shell nor a C library, so
     /// init containers take a static copier into it, copy etcd out, and check its version.
@@ -13,7 +14,7 @@ extension MemberImages.Etcd {
         var containers = spec["containers"].items
         guard var agent = containers.first else { return }
         let copier = "\(Self.directory)/copy-executable"
-        let binary = "\(Self.directory)/etcd"
+        let binary = EtcdBinary.installedPath
         var mount: Object = [
             "name": "data", "subPath": "engine", "mountPath": .string(Self.directory),
         ]
