@@ -90,6 +90,14 @@ import Testing
         #expect(directory(evidence) == .intact)
     }
 
+    @Test func `a trashed PVC explains a missing Pod`() throws {
+        var trashed = claim
+        trashed["metadata", "labels", "etcd-operator.dev/trash"] = "true"
+        let found = try #require(absence(launched(claim: trashed)))
+        #expect(found.message.contains("etcd-operator.dev/trash"))
+        #expect(!found.isTransient)
+    }
+
     @Test func `a blank volume is a loss only under a running member`() {
         let blank = DirectoryState.unreachable(Absence("its volume is blank", isTransient: false))
         var evidence = launched(pod: pod(["running": [:]]), claim: claim)

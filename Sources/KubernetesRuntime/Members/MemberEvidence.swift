@@ -100,6 +100,10 @@ package struct MemberEvidence: Sendable {
         if let pod { return absence(of: pod, at: now) }
         if isHibernating { return Absence("it is stopped and has no Pod", isTransient: true) }
         if isPaused { return Absence("it has no Pod, and spec.paused is set", isTransient: false) }
+        if let claim, claim.isTrashed {
+            let message = "it has no Pod, because PVC \(claim.name) has the label "
+            return Absence(message + MetadataKey.trash, isTransient: false)
+        }
         let message = claim?.isTerminating == true ? "its PVC is terminating" : "it has no Pod yet"
         return Absence(message, isTransient: true)
     }
