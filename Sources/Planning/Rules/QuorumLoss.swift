@@ -81,10 +81,12 @@ extension ClusterView {
         let restore =
             seen.backups?.last.map { "restore backup \($0.name) with \(command)" }
             ?? "name a backup in spec.restore"
+        // On Kubernetes, the record outlives the EtcdCluster.
+        let remains = isLocal ? "" : " with its ConfigMaps, Secret and PVCs"
         let why =
             "\(what), so no member is left to recover from. The operator does not start an empty "
-            + "cluster, which would look healthy: put the data back, \(restore), or delete and "
-            + "recreate the cluster"
+            + "cluster, which would look healthy: put the data back, \(restore), or delete the "
+            + "cluster\(remains) and recreate it"
         return findings.refuse(.everythingLost, why)
     }
 
