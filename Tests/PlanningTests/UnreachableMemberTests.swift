@@ -86,6 +86,15 @@ import Testing
         #expect(plan(seen).steps.map(\.kind) == ["HaltRollout"])
     }
 
+    @Test func `a cluster is not Ready until clients can reach its voters`() {
+        func ready(_ seen: Observation) -> Condition? {
+            status(of: seen, plan: plan(seen), failure: nil, previous: nil).condition(.ready)
+        }
+        #expect(ready(Orders.healthy())?.status == .true)
+        let pending = Orders.healthy().with(1) { $0.receivesClients = false }
+        #expect(ready(pending)?.reason == "MemberPending")
+    }
+
     @Test func `a seed gets a host name of its own`() {
         let slots = (0..<3).map { ClusterRecord.Slot(member: "orders-\($0)", domain: "d.svc") }
         let cluster = EtcdCluster(metadata: Metadata(name: "orders"))

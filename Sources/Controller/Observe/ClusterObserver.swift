@@ -143,6 +143,7 @@ final class ClusterObserver {
         observed.isStopping = process.isStopping
         observed.killedAt = process.killedAt
         observed.drainingNode = process.drainingNode
+        observed.receivesClients = process.receivesClients
         if case .running = process.state {
             observed.probe = Probe(.unknown)
             observed.lacksDatabase = volume.lacksDatabase

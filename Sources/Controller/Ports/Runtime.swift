@@ -94,6 +94,8 @@ package struct ProcessObservation: Hashable, Sendable {
     package var killedAt: Duration?
     /// The name of its node, if that is cordoned or about to be drained.
     package var drainingNode: String?
+    /// False while the runtime keeps clients away from it.
+    package var receivesClients = true
 
     package init(state: ProcessState, isStopping: Bool = false, killedAt: Duration? = nil) {
         self.state = state

@@ -46,6 +46,7 @@ package struct MemberEvidence: Sendable {
         if let report {
             var process = report.process(at: now)
             if let node, node.isNodeDraining { process.drainingNode = node.name }
+            process.receivesClients = pod?.condition("Ready")["status"].stringValue == "True"
             return process
         }
         let isStopped = isFenced || (isHibernating && pod == nil && readError == nil)

@@ -43,6 +43,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var killedAt: Duration?
     /// The name of its node, if that is cordoned or about to be drained.
     package var drainingNode: String?
+    /// False while the runtime keeps clients away from it, as a Service does until a Pod is ready.
+    package var receivesClients = true
     /// The number of WAL syncs in the last five minutes that took over a second.
     package var slowSyncs: Int
     /// How many times this operator has restarted the member.

@@ -31,6 +31,12 @@ extension ClusterView {
         noteDiskPressure(&findings)
         noteScaling(&findings)
         noteRollout(&findings)
+        // A client that connects as soon as the cluster is Ready must not be refused.
+        for member in members where member.lifecycle == .voter && member.health == .healthy {
+            guard !member.observed.receivesClients else { continue }
+            let message = "\(member.name) is healthy, but its Pod is not ready yet"
+            findings.note(.underway, .memberPending, message, member: member.name)
+        }
         return []
     }
 
