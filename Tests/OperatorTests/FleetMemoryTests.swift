@@ -66,7 +66,7 @@ import Testing
         #expect(observe(fleet, "c", failing: [95, 97, nil]).suspicion == nil)
         // Four of nine, within ten seconds.
         let suspicion = observe(fleet, "c", failing: [95, 97, 100]).suspicion
-        #expect(suspicion?.hasPrefix("4 of 9 members") == true)
+        #expect(suspicion?.hasPrefix("4 of 9 managed members") == true)
         // Everybody is told, for ten minutes; what fails then does fail.
         #expect(observe(fleet, "b", at: 689).suspicion != nil)
         #expect(observe(fleet, "b", at: 700).suspicion == nil)
