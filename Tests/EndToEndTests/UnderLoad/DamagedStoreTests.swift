@@ -138,6 +138,10 @@ extension EndToEndTests.HealingUnderLoadTests {
         let store = StoreFile(.v3_4, in: members + "/quickstart-0/data")
         _ = try await cluster.etcdctl("put", "first", "what everybody holds")
         try await eventually("it is in the store") { try store.holds("what everybody holds") }
+        // The first commit is complete only once a second has begun. Without one, the database has
+        // no consistent index to change, and the member replays every write.
+        _ = try await cluster.etcdctl("put", "second", "the next commit")
+        try await eventually("that is in the store too") { try store.holds("the next commit") }
         cluster.controller.signal(SIGSTOP)
         kill(cluster.members()[0].pid, SIGKILL)
         try await eventually("the others take a write") {
