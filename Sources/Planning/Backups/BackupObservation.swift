@@ -70,7 +70,7 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var closedGap: String?
     /// The need of the log (`LogObservation.need`) that the last full backup has met.
     package var answered: UInt32?
-    /// Somebody writes it.
+    /// A job is writing the delta log.
     package var isFollowed = false
     /// The last restore that was only made to see whether there could be one.
     package var drill: DrillObservation?
@@ -109,7 +109,7 @@ package struct BackupOrder: Hashable, Sendable, Codable {
 
 extension BackupObservation {
     /// The last revision that the log of one of the cluster's lives brings back with all that there
-    /// was at it; nil where nobody can tell.
+    /// was at it; nil if that is unknown.
     func logEnd(of incarnation: Int) -> Int64? {
         // The log may have a hole, and of users and roles it does not tell (safety rule 25). What
         // the store has lost does no harm: what is fetched is compared with the survivor.
@@ -129,7 +129,7 @@ extension BackupObservation {
         )
     }
 
-    /// Why the log needs a full backup that nobody has taken since; nil where it needs none.
+    /// Why the delta log needs a new full backup; nil if it does not.
     var logNeeds: String? {
         guard let log, log.incarnation == last?.incarnation else { return nil }
         return (log.need == answered ? nil : log.needsFull) ?? logLoss

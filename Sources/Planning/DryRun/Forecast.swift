@@ -63,7 +63,7 @@ package struct Forecast: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// Why nobody can tell what an edit would bring about; nil when that can be simulated.
+    /// Why a dry run cannot predict an edit's steps; nil if it can.
     fileprivate var doubt: String? {
         if desired == .deleted { return "the cluster is being deleted" }
         if recovery != nil {

@@ -10,6 +10,7 @@ import ClusterAPI
 /// - A member stops if it runs on another member's directory.
 /// - A stop that has begun is completed.
 /// - A cluster of one or two members restarts in place for a rollout or a rollback.
+/// - A rollback does not wait for another voter to return.
 /// - When no voter serves, a member that is reachable but silent is restarted.
 /// - A fully healthy cluster is defragmented even if it is too small to serve meanwhile.
 struct DisruptionBudget {
