@@ -82,7 +82,7 @@ import YAML
         let text = """
             {"apiVersion": "etcd-operator.dev/v1alpha1", "kind": "EtcdCluster",
              "metadata": {"name": "orders", "owner": "nobody"},
-             "spec": {"replicas": 5, "color": "red", "tls": {"mode": "x"},
+             "spec": {"replicas": 5, "color": "red", "storage": {"medium": "x"},
                "settings": {"heartbeatInterval": "500ms"}}}
             """
         let stored = try JSONDecoder().decode(EtcdCluster.self, from: Data(text.utf8))

@@ -161,7 +161,8 @@ import YAML
         let decoded = EtcdCluster.decode(served: try served(tree(Self.pod, metadata: metadata)))
         var expected = try cluster(Self.pod)
         expected.metadata.annotations = ["note": "a"]
-        #expect(decoded.problems.isEmpty, "\(decoded.problems)")
+        let paths: [String] = decoded.problems.map(\.path)
+        #expect(paths == ["spec.tls"], "only the lack of TLS")
         #expect(decoded.resource == expected)
     }
 }

@@ -51,7 +51,7 @@ import YAML
         ["replicas: VALUE", "'3'", "remove the quotes"],
         ["replicas: VALUE", "2.5", "expected an integer"],
         ["settings: {electionTimeout: VALUE}", "'1000'", "needs a unit"],
-        ["adopt: {endpoint: VALUE}", "'https://a:2379'", "TLS is not supported"],
+        ["adopt: {endpoint: VALUE}", "'https://a:2379'", "requires spec.tls.mode Provided"],
         ["adopt: {endpoint: VALUE}", "'a:2379,b:2379'", "only one member"],
         ["restore: {to: {time: VALUE}}", "'2026-11-22 10:15:00'", "add Z for UTC"],
         [s3, "'minio:9000'", "start it with https://"],

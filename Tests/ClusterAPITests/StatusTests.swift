@@ -133,6 +133,7 @@ import Testing
         status.restore = restore
         status.restores = [restore]
         status.warnings = ["w"]
+        status.tls = TLSStatus(mode: .auto, expiresAt: noon, rotation: "r")
         status.selector = "a=b"
         status.members[0].revisionTime = noon
         status.lastDataLoss = DataLossStatus(

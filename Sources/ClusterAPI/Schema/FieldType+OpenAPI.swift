@@ -32,11 +32,8 @@ extension FieldType {
             ])
         case .schedule:
             .map(["type": "string", "pattern": .text(Schedule.pattern), "maxLength": 256])
-        case .paths(let count):
-            .map([
-                "type": "array", "maxItems": FieldTree(.integer(Int64(count))),
-                "items": FieldType.text(.path), "x-kubernetes-list-type": "set",
-            ])
+        case .paths(let count): FieldType.set(of: .path, atMost: count)
+        case .hosts(let count): FieldType.set(of: .address, atMost: count)
         case .texts(_, let values):
             .map([
                 "type": "object", "maxProperties": 64,
@@ -54,7 +51,7 @@ extension FieldType {
     /// What the form does not say, for a field at this place.
     func celRules(at place: FieldPath) -> [CELRule] {
         switch self {
-        case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .object, .objects:
+        case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .hosts, .object, .objects:
             return []
         case .quantity(let range):
             // The bounds of a plain number are in the form.
@@ -95,6 +92,13 @@ extension FieldType {
         .map([
             "type": "integer", "format": "int64", "minimum": FieldTree(.integer(range.lowerBound)),
             "maximum": FieldTree(.integer(range.upperBound)),
+        ])
+    }
+
+    private static func set(of rule: TextRule, atMost count: Int) -> FieldTree {
+        .map([
+            "type": "array", "maxItems": FieldTree(.integer(Int64(count))),
+            "items": FieldType.text(rule), "x-kubernetes-list-type": "set",
         ])
     }
 

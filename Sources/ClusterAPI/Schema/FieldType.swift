@@ -12,6 +12,8 @@ package enum FieldType: Hashable, Sendable {
     case schedule
     /// Files' paths, all different.
     case paths(atMost: Int)
+    /// Host names and IP addresses, all different.
+    case hosts(atMost: Int)
     /// A map from text to text.
     case texts(keys: TextRule, values: TextRule)
     /// A Kubernetes object with any contents.
@@ -42,6 +44,7 @@ package enum FieldType: Hashable, Sendable {
                 + "\(step == .seconds(1) ? "seconds" : "milliseconds"), such as 100ms or 1m30s"
         case .schedule: Schedule.expectation
         case .paths(let count): "a list of at most \(count) unique paths"
+        case .hosts(let count): "a list of at most \(count) unique host names and IP addresses"
         case .texts: "a map of strings to strings"
         case .object: "a map, as in a Kubernetes Pod"
         case .objects: "a list of maps, as in a Kubernetes Pod"
@@ -59,7 +62,7 @@ package enum FieldType: Hashable, Sendable {
         case .quantity: "quantity"
         case .duration: "duration"
         case .schedule: "schedule"
-        case .paths: "[]string"
+        case .paths, .hosts: "[]string"
         case .texts: "map[string]string"
         case .object: "object"
         case .objects: "[]object"

@@ -235,24 +235,55 @@ extension SchemaField {
         _ summary: String
     ) -> Self {
         let type = FieldType.paths(atMost: count)
-        return Self(path, type, place, summary: summary) { paths in
-            paths.isEmpty ? nil : .list(paths.map { FieldTree(.string($0)) })
+        return uniqueTexts(path, type, place, atMost: count, summary) { value throws(ValueError) in
+            try TextRule.path.checked(value)
+        }
+    }
+
+    /// Host names and IP addresses, spelled as certificates hold them; absent when empty.
+    static func hosts(
+        _ path: String,
+        _ place: any Place<[String]>,
+        atMost count: Int,
+        _ summary: String
+    ) -> Self {
+        let type = FieldType.hosts(atMost: count)
+        return uniqueTexts(path, type, place, atMost: count, summary) { value throws(ValueError) in
+            guard case .string(let text) = value, let host = try? NetworkAddress(parsing: text)
+            else {
+                let hint = "; it contains \(FieldTree(value).kindDescription)"
+                throw ValueError(expected: type.expectation, hint: hint)
+            }
+            return host.text.hasSuffix(".") ? String(host.text.dropLast()) : host.text
+        }
+    }
+
+    private static func uniqueTexts(
+        _ path: String,
+        _ type: FieldType,
+        _ place: any Place<[String]>,
+        atMost count: Int,
+        _ summary: String,
+        checked: @escaping @Sendable (FieldTree.Value) throws(ValueError) -> String
+    ) -> Self {
+        Self(path, type, place, summary: summary) { texts in
+            texts.isEmpty ? nil : .list(texts.map { FieldTree(.string($0)) })
         } decode: { value throws(ValueError) in
             guard case .list(let items) = value, items.count <= count else {
                 throw ValueError(expected: type.expectation)
             }
-            var paths: [String] = []
+            var texts: [String] = []
             for item in items {
-                let path = try TextRule.path.checked(item.value)
-                guard !paths.contains(path) else {
+                let text = try checked(item.value)
+                guard !texts.contains(text) else {
                     throw ValueError(
                         expected: type.expectation,
-                        hint: "; \"\(path)\" is listed twice"
+                        hint: "; \"\(text)\" is listed twice"
                     )
                 }
-                paths.append(path)
+                texts.append(text)
             }
-            return paths
+            return texts
         }
     }
 

@@ -65,6 +65,23 @@ package struct SchemaField<Kind: Resource>: Sendable {
         self.write = write
     }
 
+    /// The same field, left out of trees and of the CRD's defaults while it has its default.
+    var absentByDefault: SchemaField {
+        let fallback = defaultValue?.value
+        let readAlways = read
+        return SchemaField(
+            path.description,
+            type,
+            celRules: celRules,
+            summary: summary,
+            read: { resource in
+                let value = readAlways(resource)
+                return value == fallback ? nil : value
+            },
+            write: write
+        )
+    }
+
     /// A field that holds one value, stored at a key path.
     init<Value>(
         _ path: String,

@@ -18,7 +18,7 @@ extension TextRule {
         case .address: return NetworkAddress.pattern
         case .endpoint:
             let host = "([A-Za-z0-9._-]{1,253}|\\[[0-9A-Fa-f:]{2,39}\\])"
-            return "^\\s*(\(http)://)?\(host):[0-9]{1,5}/*\\s*$"
+            return "^\\s*(\(http)[Ss]?://)?\(host):[0-9]{1,5}/*\\s*$"
         case .webAddress:
             let path = "(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*"
             return "^\\s*\(http)[Ss]?://[A-Za-z0-9._:\\[\\]-]+\(path)\\s*$"
@@ -42,7 +42,7 @@ extension TextRule {
         case .qualifiedName: 253 + 1 + 63
         case .labelValue, .flagName: 63
         case .address, .className, .objectName, .secretKey: 253
-        case .endpoint: 7 + 253 + 1 + 5
+        case .endpoint: 8 + 253 + 1 + 5
         case .webAddress: 8 + 260
         case .url: 2000
         case .clusterName: 63 + 1 + 63

@@ -10,7 +10,7 @@ extension TextRule {
         case .endpoint:
             var url = TextRule.trimmed(text).lowercased()
             while url.hasSuffix("/") { url.removeLast() }
-            // etcdctl takes HOST:PORT, and only plain HTTP is supported.
+            // etcdctl takes HOST:PORT.
             return url.contains("://") ? url : "http://\(url)"
         case .webAddress, .url:
             let url = TextRule.trimmed(text)
@@ -24,7 +24,6 @@ extension TextRule {
     func hint(for text: String) -> String {
         switch self {
         case .endpoint where text.contains(","): return "; specify only one member"
-        case .endpoint where normalized(text).hasPrefix("https:"): return "; TLS is not supported"
         case .webAddress, .url:
             let needsScheme = accepts("https://\(text)") && !text.contains("://")
             return needsScheme && !text.hasPrefix("/") ? "; start it with https:// or http://" : ""

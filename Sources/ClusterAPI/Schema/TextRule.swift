@@ -15,7 +15,7 @@ package enum TextRule: Hashable, Sendable {
     case flagName
     /// An IP address or host name that can be connected to.
     case address
-    /// The URL at which a member talks to clients, without TLS.
+    /// The URL at which a member serves clients.
     case endpoint
     /// The URL of a service, with an optional path.
     case webAddress
@@ -113,7 +113,7 @@ package enum TextRule: Hashable, Sendable {
     }
 
     private static func isEndpoint(_ text: String) -> Bool {
-        let scheme = "http://"
+        let scheme = text.hasPrefix("https:") ? "https://" : "http://"
         guard text.hasPrefix(scheme), let colon = text.lastIndex(of: ":") else { return false }
         let host = text[..<colon].dropFirst(scheme.count)
         let port = text[colon...].dropFirst()

@@ -8,6 +8,7 @@ package struct ClusterSpec: Hashable, Sendable {
     package var storage = Storage()
     package var settings = Settings()
     package var network = Network()
+    package var tls = TLS()
     package var auth = Auth()
     package var healing = Healing()
     package var maintenance = Maintenance()
@@ -105,8 +106,19 @@ package struct ClusterSpec: Hashable, Sendable {
         }
     }
 
-    /// Who the operator is to members that ask for a name.
+    /// etcd authentication, and the operator's credentials.
     package struct Auth: Hashable, Sendable {
+        /// The source of root's password. With neither field set, a password is generated.
+        package struct RootPassword: Hashable, Sendable {
+            package var file: String?
+            package var secretKeyRef: Backup.SecretRef?
+
+            package init() {}
+        }
+
+        /// Whether the operator enables or disables authentication; nil to leave it as it is.
+        package var enabled: Bool?
+        package var rootPassword = RootPassword()
         /// A file with the name and password of a user who may do everything; nil: it is nobody.
         package var credentialsFile: String?
         /// True: restored data that has authentication enabled may be served without it.

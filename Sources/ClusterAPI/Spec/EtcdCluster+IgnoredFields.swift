@@ -8,7 +8,7 @@ extension EtcdCluster {
     ].flatMap(\.self)
 
     private typealias Rules = [SpecRule<EtcdCluster>]
-    private typealias Subject = SpecRule<EtcdCluster>.Subject
+    typealias Subject = SpecRule<EtcdCluster>.Subject
 
     private static let compactionMode = "spec.settings.autoCompaction.mode"
     private static let defragmentSchedule = "spec.maintenance.defragment.schedule"
@@ -171,14 +171,14 @@ extension EtcdCluster {
         }
     }
 
-    private static func unless(_ path: String, is value: String) -> String {
+    static func unless(_ path: String, is value: String) -> String {
         "has no effect unless \(path) is \(value); set that, or remove this field"
     }
 
     /// A warning that applies only if the user wrote the field at `path`.
     ///
     /// - Parameter others: The fields that `problem` reads. An error in one suppresses the warning.
-    private static func ignored(
+    static func ignored(
         _ path: String,
         dependingOn others: [String],
         problem: @escaping @Sendable (Subject) -> String?

@@ -6,6 +6,8 @@ extension ClusterSpec {
         add("spec.engine.etcd.binary", nil)
         if case .etcd(_, let binary, nil) = engine { add("spec.engine.etcd.binary", binary) }
         add("spec.auth.credentialsFile", auth.credentialsFile)
+        add("spec.auth.rootPassword.file", auth.rootPassword.file)
+        for (path, source) in tls.provided.sources { add("\(path).directory", source.directory) }
         add("spec.backup.store.file.path", backup.store.folder)
         add("spec.backup.store.s3.caFile", backup.store.s3?.caFile)
         add("spec.backup.store.s3.credentialsFile", backup.store.s3?.credentialsFile)

@@ -1,7 +1,7 @@
 extension EtcdCluster {
     /// What must hold between fields, and what is worth a warning.
     static let rules: [SpecRule<EtcdCluster>] = [
-        engineRules, authRules, timingRules, backupRules, restoreRules, targetRules, advice,
+        engineRules, securityRules, timingRules, backupRules, restoreRules, targetRules, advice,
         pathRules, ignoredFieldRules,
     ].flatMap(\.self)
 
@@ -49,28 +49,6 @@ extension EtcdCluster {
             return "is required when spec.engine.type is etcd; set it to the path of an etcd "
                 + "binary, or on Kubernetes set spec.engine.etcd.image"
         },
-    ]
-
-    private static let authRules: [SpecRule<EtcdCluster>] = [
-        // Whoever names a user relies on passwords, and an edit must not do away with them.
-        .error(
-            "spec.auth.credentialsFile",
-            and: "spec.engine.type",
-            cel: CELRule(
-                at: "spec",
-                "!has(self.auth) || !has(self.auth.credentialsFile) "
-                    + "|| (has(self.engine) && self.engine.type == 'etcd')",
-                says: "auth.credentialsFile requires engine type etcd: embedded members do not "
-                    + "support authentication"
-            )
-        ) { subject in
-            guard subject.cluster.spec.auth.credentialsFile != nil,
-                case .embedded = subject.cluster.spec.engine
-            else { return nil }
-            return "requires spec.engine.type etcd, because embedded members do not support "
-                + "authentication; to run without it, first run `etcdctl auth disable` and remove "
-                + "this field"
-        }
     ]
 
     private static let timingRules: [SpecRule<EtcdCluster>] = [
@@ -148,12 +126,6 @@ extension EtcdCluster {
             let size = subject.cluster.spec.settings.maxRequestBytes
             guard size > Quantity(bytes: 10 << 20) else { return nil }
             return "requests above 10Mi delay heartbeats and may trigger leader elections"
-        },
-        .warning("spec.network.address") { subject in
-            let address = subject.cluster.spec.network.address
-            if (try? NetworkAddress(parsing: address))?.isLoopback == true { return nil }
-            return "without TLS and authentication, any client that can reach \(address) can read "
-                + "and modify all data"
         },
         .warning("spec.network.basePort") { subject in
             let port = subject.cluster.spec.network.basePort

@@ -30,7 +30,7 @@ extension EtcdCluster {
         if spec.storage.size != nil { paths.append("spec.storage.size") }
         if spec.storage.storageClassName != nil { paths.append("spec.storage.storageClassName") }
         if !spec.pod.isDefault { paths.append("spec.pod") }
-        paths += workPodPaths
+        paths += workPodPaths + securitySecretPaths
         let message = "applies only on Kubernetes; remove it to run the cluster on this machine"
         return paths.map { FieldRefusal($0, message) }
     }
@@ -40,7 +40,7 @@ extension EtcdCluster {
         func machineOnly(_ path: String, _ advice: String) {
             refusals.append(FieldRefusal(path, "does not apply on Kubernetes; \(advice)"))
         }
-        func notYet(_ path: String, _ feature: String, _ advice: String = "remove this field") {
+        func notYet(_ path: String, _ feature: String, _ advice: String) {
             let message = "\(feature) is not supported on Kubernetes yet; \(advice)"
             refusals.append(FieldRefusal(path, message))
         }
@@ -61,9 +61,7 @@ extension EtcdCluster {
         if spec.network.basePort != network.basePort {
             machineOnly("spec.network.basePort", "remove it, and connect to port 2379")
         }
-        if spec.auth.credentialsFile != nil {
-            notYet("spec.auth.credentialsFile", "authentication")
-        }
+        for (path, advice) in securityFilePaths { machineOnly(path, advice) }
         if spec.deletionPolicy == .delete { notYet("spec.deletionPolicy", "Delete", "use Retain") }
         for key in spec.pod.labels.keys.sorted() where Self.isReserved(key) {
             let message = "the label \(key) is reserved for the operator; remove it"

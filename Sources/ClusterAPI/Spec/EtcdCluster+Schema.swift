@@ -2,12 +2,11 @@ extension EtcdCluster {
     /// As far as this version acts on it.
     package static let schema = Schema<EtcdCluster>(
         summary: "EtcdCluster describes the desired and observed state of an etcd cluster.",
-        groups: groups + backupGroups + workPodGroups,
+        groups: [groups, securityGroups, backupGroups, workPodGroups].flatMap(\.self),
         fields: metadataFields(
             name: maxNameLength,
             "Name of the cluster, unique within its namespace. Members are named <name>-<number>."
-        ) + specFields + podFields + backupFields + continuousFields
-            + workPodFields + restoreFields,
+        ) + allSpecFields,
         refusals: refusals,
         rules: rules,
         status: statusFields,
@@ -15,6 +14,11 @@ extension EtcdCluster {
         transitions: transitions,
         columns: columns
     )
+
+    private static let allSpecFields: [SchemaField<EtcdCluster>] = [
+        specFields, securityFields, podFields, backupFields, continuousFields, workPodFields,
+        restoreFields,
+    ].flatMap(\.self)
 
     private static let groups = [
         FieldGroup("metadata", "Standard object metadata."),
@@ -45,7 +49,7 @@ extension EtcdCluster {
                 + "write-heavy cluster eventually fills the storage quota."
         ),
         FieldGroup("spec.network", "Address and ports that members listen on."),
-        FieldGroup("spec.auth", "Credentials for a cluster that has etcd authentication enabled."),
+        FieldGroup("spec.auth", "etcd authentication, and the operator's credentials."),
         FieldGroup("spec.healing", "Failure detection and automatic repair."),
         FieldGroup(
             "spec.healing.quorumLoss",
@@ -73,17 +77,8 @@ extension EtcdCluster {
 
     private static let refusals =
         FieldRefusal.common
-        + FieldRefusal.later(
-            "spec.storage.medium",
-            "spec.tls",
-            "spec.upgrade.maxUnavailable"
-        )
+        + FieldRefusal.later("spec.storage.medium", "spec.upgrade.maxUnavailable")
         + [
-            FieldRefusal(
-                "spec.auth.enabled",
-                "authentication is managed in etcd itself; remove this field, run `etcdctl auth "
-                    + "enable`, and give the operator a user in spec.auth.credentialsFile"
-            ),
             FieldRefusal(
                 "spec.maintenance.window",
                 "maintenance windows are not supported; use spec.maintenance.defragment.schedule "
@@ -153,7 +148,7 @@ extension EtcdCluster {
             optional: \.spec.adopt,
             .endpoint,
             "Client URL of any member of the cluster to adopt. The other members are discovered "
-                + "through it."
+                + "through it. An https URL requires spec.tls.mode Provided."
         ),
         .quantity(
             "spec.storage.quota",
@@ -359,10 +354,10 @@ extension EtcdCluster {
         .choice(
             "spec.upgrade.backupFirst",
             \.spec.upgrade.backupFirst,
-            "Whether to take a backup before rolling out a change to spec.engine, spec.network or "
-                + "spec.restartedAt. Required waits for a backup taken after the change, if a "
-                + "backup store is configured. Never skips the backup; use it when the backup "
-                + "store is failing and the change cannot wait."
+            "Whether to take a backup before rolling out a change to spec.engine, spec.network, "
+                + "spec.tls.mode or spec.restartedAt. Required waits for a backup taken after the "
+                + "change, if a backup store is configured. Never skips the backup; use it when "
+                + "the backup store is failing and the change cannot wait."
         ),
         .boolean(
             "spec.paused",

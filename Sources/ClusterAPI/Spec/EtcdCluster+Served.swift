@@ -12,10 +12,15 @@ extension EtcdCluster {
             "spec": withoutDefaults(spec, at: FieldPath(["spec"])),
         ])
         let decoded = decode(tree)
-        guard let refused = decoded.resource?.problems(on: .kubernetes), !refused.isEmpty else {
-            return decoded
+        guard let cluster = decoded.resource else { return decoded }
+        let refused = cluster.problems(on: .kubernetes)
+        guard refused.isEmpty else {
+            return Decoded(resource: nil, problems: refused + decoded.problems)
         }
-        return Decoded(resource: nil, problems: refused + decoded.problems)
+        // Pods never listen on loopback alone.
+        guard let message = cluster.plaintextWarning(reaching: "the Pods") else { return decoded }
+        let warning = SpecProblem(severity: .warning, path: "spec.tls", message: message, mark: nil)
+        return Decoded(resource: cluster, problems: decoded.problems + [warning])
     }
 
     private static func declaredMetadata(_ metadata: FieldTree) -> FieldTree {

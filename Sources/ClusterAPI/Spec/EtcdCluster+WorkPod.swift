@@ -25,7 +25,7 @@ extension EtcdCluster {
         ),
     ]
 
-    private static let secretSummary = "Name of a Secret in the cluster's namespace."
+    static let secretSummary = "Name of a Secret in the cluster's namespace."
 
     static let workPodFields: [SchemaField<EtcdCluster>] = [
         .text(
@@ -134,7 +134,7 @@ extension EtcdCluster {
         },
     ]
 
-    private static func requires(_ names: [String], in group: String) -> SpecRule<EtcdCluster> {
+    static func requires(_ names: [String], in group: String) -> SpecRule<EtcdCluster> {
         let paths: [String] = names.map { "\(group).\($0)" }
         let checks: [String] = names.map { "has(self.\($0))" }
         let verb = names.count == 1 ? "is" : "are"

@@ -25,6 +25,8 @@ package struct EtcdCluster: Resource {
     package mutating func changePaths(_ change: (String) -> String) {
         spec.storage.paths = spec.storage.paths.map(change)
         spec.auth.credentialsFile = spec.auth.credentialsFile.map(change)
+        spec.auth.rootPassword.file = spec.auth.rootPassword.file.map(change)
+        spec.tls.provided.changePaths(change)
         spec.backup.changePaths(change)
         if let file = spec.restore?.file { spec.restore?.file = change(file) }
         guard case .etcd(let version, let binary, nil) = spec.engine else { return }

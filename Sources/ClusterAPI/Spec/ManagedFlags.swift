@@ -21,10 +21,13 @@ package struct ManagedFlags {
     ]
 
     /// Flags whose use needs support by the operator, which would else lose its members.
-    private static let unsupported: Set<String> = [
-        "auth-token", "auto-tls", "cert-file", "client-cert-auth", "client-crl-file", "key-file",
-        "peer-auto-tls", "peer-cert-file", "peer-client-cert-auth", "peer-crl-file",
-        "peer-key-file", "peer-trusted-ca-file", "strict-reconfig-check", "trusted-ca-file",
+    private static let unsupported: Set<String> = ["strict-reconfig-check"]
+
+    /// Flags that follow from `spec.tls`, or that would lock the operator out.
+    private static let tls: Set<String> = [
+        "auto-tls", "cert-file", "client-cert-auth", "client-crl-file", "key-file", "peer-auto-tls",
+        "peer-cert-file", "peer-client-cert-auth", "peer-crl-file", "peer-key-file",
+        "peer-trusted-ca-file", "trusted-ca-file",
     ]
 
     private static let identityPrefix = "discovery-"
@@ -32,7 +35,7 @@ package struct ManagedFlags {
     /// The rule of `extraArgs`.
     static let rule = EntryRule(
         cel: { place in
-            let names = (Array(fields.keys) + identity + unsupported).sorted()
+            let names = identity.union(fields.keys).union(unsupported).union(tls).sorted()
             return CELRule(
                 at: place,
                 "self.all(name, !name.startsWith('\(identityPrefix)') && "
@@ -46,6 +49,7 @@ package struct ManagedFlags {
     /// Why a flag is refused; nil when it may be given.
     static func refusal(of name: String) -> String? {
         if let field = fields[name] { return "managed by the operator; use \(field) instead" }
+        if tls.contains(name) { return "managed by the operator; use spec.tls instead" }
         if identity.contains(name) || name.hasPrefix(identityPrefix) {
             return "managed by the operator and cannot be overridden"
         }

@@ -36,7 +36,11 @@ extension ClusterSpec {
     /// Members that get this spec after the other also get the engine's program as it is by then.
     /// In all other cases they keep the copy that they have (safety rule 35).
     package func renewsProgram(of other: ClusterSpec) -> Bool {
-        engine != other.engine || restartedAt != other.restartedAt
+        if engine != other.engine || restartedAt != other.restartedAt { return true }
+        // An older `etcd-member` refuses the TLS flags. Both directions count, so that reverting
+        // the edit also reverts the program.
+        guard case .embedded = engine else { return false }
+        return tls.isEnabled != other.tls.isEnabled
     }
 }
 
@@ -103,6 +107,14 @@ extension EtcdCluster {
         ) { transition in
             guard case .version(let found)? = transition.program else { return nil }
             return transition.new.hindrance(of: found)
+        },
+        TransitionRule(
+            "spec.tls.client.allowPlaintext",
+            "if the members run an upstream etcd older than 3.4.25 or 3.5.8"
+        ) { transition in
+            var version = transition.running.min()
+            if case .version(let found)? = transition.program { version = found }
+            return version.flatMap { transition.new.plaintextProblem(with: $0) }
         },
         TransitionRule(
             "spec.storage.quota",

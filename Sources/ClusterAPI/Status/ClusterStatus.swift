@@ -39,6 +39,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var warnings: [String]?
     /// Nil if the cluster was never recovered from a lost majority or a total loss.
     package var lastDataLoss: DataLossStatus?
+    /// Nil if the cluster uses no TLS.
+    package var tls: TLSStatus?
 
     package init(
         phase: String = "Pending",

@@ -21,6 +21,8 @@ package struct Condition: Hashable, Sendable, Codable {
         case restoreDrillPassed = "RestoreDrillPassed"
         /// Present, and false, only while members ignore the authentication in their data.
         case authenticationEnforced = "AuthenticationEnforced"
+        /// Present while TLS is in use: the wanted certificates are usable and have not expired.
+        case certificatesValid = "CertificatesValid"
     }
 
     package enum Status: String, CaseIterable, Hashable, Sendable, Codable {

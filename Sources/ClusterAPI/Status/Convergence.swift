@@ -9,6 +9,8 @@ package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
     case rolling
     /// Members are replaced, one at a time: another joins with it, and then one of the old leaves.
     case surge
+    /// Turning it on or off takes a rolling restart, a surge and another rolling restart.
+    case staged
     /// Only volumes that are created afterwards get it.
     case newVolumes
     /// It counts only for a cluster that is not there yet.
@@ -29,6 +31,9 @@ package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
                 + "unavailable during each restart"
         case .surge:
             "replaces the members one at a time: a new member joins, then an old one is removed"
+        case .staged:
+            "restarts the members one at a time. Turning TLS on or off also replaces them, and "
+                + "restarts them again"
         case .newVolumes: "applies only to the volumes of members that are added afterwards"
         case .creation: "has no effect once the cluster exists"
         case .restore:
@@ -42,7 +47,7 @@ extension Convergence {
     /// It is part of how members are launched.
     package var isOfLaunch: Bool {
         switch self {
-        case .rolling, .surge: true
+        case .rolling, .surge, .staged: true
         case .live, .scaling, .newVolumes, .creation, .restore, .identity: false
         }
     }
@@ -84,6 +89,21 @@ extension EtcdCluster {
         "spec.settings.extraArgs": .rolling,
         "spec.network.address": .surge,
         "spec.network.basePort": .surge,
+        "spec.tls.mode": .staged,
+        "spec.tls.rotateBefore": .live,
+        "spec.tls.extraNames": .live,
+        "spec.tls.client.requireCertificate": .rolling,
+        "spec.tls.client.allowPlaintext": .rolling,
+        "spec.tls.provided.server.secretName": .live,
+        "spec.tls.provided.server.directory": .live,
+        "spec.tls.provided.peer.secretName": .live,
+        "spec.tls.provided.peer.directory": .live,
+        "spec.tls.provided.operator.secretName": .live,
+        "spec.tls.provided.operator.directory": .live,
+        "spec.auth.enabled": .live,
+        "spec.auth.rootPassword.file": .live,
+        "spec.auth.rootPassword.secretKeyRef.name": .live,
+        "spec.auth.rootPassword.secretKeyRef.key": .live,
         "spec.auth.credentialsFile": .live,
         "spec.auth.allowUnauthenticated": .live,
         "spec.healing.unhealthyAfter": .live,

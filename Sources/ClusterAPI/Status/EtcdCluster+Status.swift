@@ -1,7 +1,7 @@
 extension EtcdCluster {
     /// What the operator reports of a cluster, group by group.
     static let statusFields: [StatusField] = [
-        overview, conditions, members, work, DataLossStatus.fields,
+        overview, conditions, members, work, DataLossStatus.fields, TLSStatus.fields,
         restore(StatusField("status.restore", .object, "Status of the most recent spec.restore.")),
         restore(
             StatusField(

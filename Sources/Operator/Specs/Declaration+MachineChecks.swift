@@ -70,7 +70,7 @@ extension Declaration {
         guard let status else {
             return "\(path) does not exist on this machine; create it, or correct the path"
         }
-        if isStore || field == "spec.storage.paths" {
+        if isStore || field == "spec.storage.paths" || field.hasSuffix(".directory") {
             return status.isDirectory ? nil : "\(path) is not a directory; correct the path"
         }
         // A restore also takes a member's data directory.

@@ -1,0 +1,87 @@
+extension ClusterSpec {
+    /// Encryption of client and peer traffic.
+    package struct TLS: Hashable, Sendable, Codable {
+        package enum Mode: String, CaseIterable, Hashable, Sendable, Codable {
+            case disabled = "Disabled"
+            /// The operator issues the CAs and certificates.
+            case auto = "Auto"
+            /// The user supplies the certificates in `provided`.
+            case provided = "Provided"
+        }
+
+        package struct Client: Hashable, Sendable, Codable {
+            package var requireCertificate = true
+            /// The client port accepts http beside https.
+            package var allowPlaintext = false
+
+            package init() {}
+        }
+
+        /// A place that holds `tls.crt`, `tls.key` and `ca.crt`.
+        package struct Source: Hashable, Sendable, Codable {
+            /// On Kubernetes.
+            package var secretName: String?
+            /// On one machine: an absolute path.
+            package var directory: String?
+
+            package init(secretName: String? = nil, directory: String? = nil) {
+                self.secretName = secretName
+                self.directory = directory
+            }
+        }
+
+        package struct Provided: Hashable, Sendable, Codable {
+            package var server = Source()
+            package var peer = Source()
+            /// The operator's client certificate.
+            package var `operator` = Source()
+
+            package init() {}
+        }
+
+        package var mode = Mode.disabled
+        /// How long before its expiry an issued certificate is replaced.
+        package var rotateBefore = Duration.seconds(30 * 86_400)
+        /// Further DNS names and IP addresses for issued server certificates.
+        package var extraNames: [String] = []
+        package var client = Client()
+        package var provided = Provided()
+
+        package init() {}
+
+        package var isEnabled: Bool { mode != .disabled }
+
+        /// Clients can connect without TLS.
+        package var servesPlaintext: Bool { !isEnabled || client.allowPlaintext }
+    }
+}
+
+extension ClusterSpec.TLS.Provided {
+    /// Each source with the path of its group in the spec.
+    package var sources: [(path: String, source: ClusterSpec.TLS.Source)] {
+        [
+            ("spec.tls.provided.server", server), ("spec.tls.provided.peer", peer),
+            ("spec.tls.provided.operator", self.operator),
+        ]
+    }
+
+    mutating func changePaths(_ change: (String) -> String) {
+        server.directory = server.directory.map(change)
+        peer.directory = peer.directory.map(change)
+        self.operator.directory = self.operator.directory.map(change)
+    }
+}
+
+extension ClusterSpec {
+    /// Why members of this etcd version cannot honor `tls.client.allowPlaintext`; nil if they can.
+    ///
+    /// Older releases race when they serve both schemes on one port, and then usually reject
+    /// plaintext gRPC (etcd-io/etcd#15517).
+    package func plaintextProblem(with version: EtcdVersion) -> String? {
+        guard case .etcd = engine, tls.isEnabled, tls.client.allowPlaintext else { return nil }
+        let fixed = version < EtcdVersion(3, 5) ? EtcdVersion(3, 4, 25) : EtcdVersion(3, 5, 8)
+        guard version < fixed else { return nil }
+        return "etcd \(version) does not reliably serve plaintext and TLS clients on one port; "
+            + "upgrade to \(fixed) or later, or remove this field"
+    }
+}

@@ -1,0 +1,177 @@
+/// The fields of `spec.tls`, and those of `spec.auth` that make the operator manage users.
+///
+/// All are left out of a stored spec while they have their default, so that a spec without them is
+/// stored as releases without them stored it.
+extension EtcdCluster {
+    static let passwordPath = "spec.auth.rootPassword"
+    static let passwordSecretPath = "spec.auth.rootPassword.secretKeyRef"
+
+    static let securityGroups: [FieldGroup] = [
+        FieldGroup("spec.tls", isAlternative: true, "TLS for client and peer traffic."),
+        FieldGroup("spec.tls.client", isAlternative: true, "What the client port accepts."),
+        FieldGroup(
+            "spec.tls.provided",
+            isAlternative: true,
+            "Certificates for mode Provided. Each source holds tls.crt, tls.key and ca.crt."
+        ),
+        FieldGroup(
+            "spec.tls.provided.server",
+            isAlternative: true,
+            "Certificate of the client port, for server and client use."
+        ),
+        FieldGroup(
+            "spec.tls.provided.peer",
+            isAlternative: true,
+            "Certificate of the peer port, for server and client use. Give it a CA of its own, or "
+                + "client certificates open the peer port too."
+        ),
+        FieldGroup(
+            "spec.tls.provided.operator",
+            isAlternative: true,
+            "Client certificate of the operator."
+        ),
+        FieldGroup(
+            passwordPath,
+            isAlternative: true,
+            "Source of the password of the user root. If unset, a password is generated."
+        ),
+        FieldGroup(
+            passwordSecretPath,
+            isAlternative: true,
+            "Kubernetes only. A Secret in place of file."
+        ),
+    ]
+
+    static let securityFields: [SchemaField<EtcdCluster>] = (tlsFields + sourceFields + authFields)
+        .map(\.absentByDefault)
+
+    private static let tlsFields: [SchemaField<EtcdCluster>] = [
+        .choice(
+            "spec.tls.mode",
+            \.spec.tls.mode,
+            "Source of the certificates. Disabled, the default, uses no TLS. Auto issues and "
+                + "rotates CAs and certificates. Provided takes them from spec.tls.provided."
+        ),
+        .duration(
+            "spec.tls.rotateBefore",
+            \.spec.tls.rotateBefore,
+            in: .seconds(3600)...(.seconds(180 * 86_400)),
+            step: .seconds(1),
+            "How long before its expiry a certificate is replaced in mode Auto. Defaults to 30d."
+        ),
+        .hosts(
+            "spec.tls.extraNames",
+            \.spec.tls.extraNames,
+            atMost: 32,
+            "Additional host names and IP addresses for the server certificates in mode Auto."
+        ),
+        .boolean(
+            "spec.tls.client.requireCertificate",
+            \.spec.tls.client.requireCertificate,
+            "If true, the default, TLS clients must present a certificate from the client CA."
+        ),
+        .boolean(
+            "spec.tls.client.allowPlaintext",
+            \.spec.tls.client.allowPlaintext,
+            "If true, the client port also accepts clients without TLS, while they migrate. "
+                + "Upstream etcd needs 3.4.25, 3.5.8 or later for this. Defaults to false."
+        ),
+    ]
+
+    private static let sourceSecretSummary = "Kubernetes only. \(secretSummary)"
+    private static let directorySummary = "Directory that holds the files. Not on Kubernetes."
+
+    private static let sourceFields: [SchemaField<EtcdCluster>] = [
+        .text(
+            "spec.tls.provided.server.secretName",
+            optional: \.spec.tls.provided.server.secretName,
+            .objectName,
+            sourceSecretSummary
+        ),
+        .text(
+            "spec.tls.provided.server.directory",
+            optional: \.spec.tls.provided.server.directory,
+            .path,
+            directorySummary
+        ),
+        .text(
+            "spec.tls.provided.peer.secretName",
+            optional: \.spec.tls.provided.peer.secretName,
+            .objectName,
+            sourceSecretSummary
+        ),
+        .text(
+            "spec.tls.provided.peer.directory",
+            optional: \.spec.tls.provided.peer.directory,
+            .path,
+            directorySummary
+        ),
+        .text(
+            "spec.tls.provided.operator.secretName",
+            optional: \.spec.tls.provided.operator.secretName,
+            .objectName,
+            sourceSecretSummary
+        ),
+        .text(
+            "spec.tls.provided.operator.directory",
+            optional: \.spec.tls.provided.operator.directory,
+            .path,
+            directorySummary
+        ),
+    ]
+
+    private static let authFields: [SchemaField<EtcdCluster>] = [
+        .boolean(
+            "spec.auth.enabled",
+            optional: \.spec.auth.enabled,
+            "If true, the operator creates the users root and etcd-operator and enables "
+                + "authentication, which requires TLS. If false, it disables authentication. If "
+                + "unset, it leaves authentication as it is."
+        ),
+        .text(
+            "spec.auth.rootPassword.file",
+            optional: \.spec.auth.rootPassword.file,
+            .path,
+            "Path to a file that holds the password. Only the file's owner may have read access. "
+                + "Not on Kubernetes."
+        ),
+        .text(
+            "spec.auth.rootPassword.secretKeyRef.name",
+            optional: \.spec.auth.rootPassword.secretKeyRef[or: .init()].name.orNil,
+            .objectName,
+            secretSummary
+        ),
+        .text(
+            "spec.auth.rootPassword.secretKeyRef.key",
+            optional: \.spec.auth.rootPassword.secretKeyRef[or: .init()].key,
+            .secretKey,
+            "Key that holds the password."
+        ),
+    ]
+
+    /// The fields that are set and name Secrets.
+    var securitySecretPaths: [String] {
+        var paths: [String] = []
+        for (path, source) in spec.tls.provided.sources where source.secretName != nil {
+            paths.append("\(path).secretName")
+        }
+        if spec.auth.rootPassword.secretKeyRef != nil { paths.append(Self.passwordSecretPath) }
+        return paths
+    }
+
+    /// The fields that are set and name a machine's files, each with advice.
+    var securityFilePaths: [(path: String, advice: String)] {
+        var found: [(path: String, advice: String)] = []
+        if spec.auth.credentialsFile != nil {
+            found.append((path: "spec.auth.credentialsFile", advice: "use spec.auth.enabled"))
+        }
+        if spec.auth.rootPassword.file != nil {
+            let advice = "use \(Self.passwordSecretPath)"
+            found.append((path: "\(Self.passwordPath).file", advice: advice))
+        }
+        for (path, source) in spec.tls.provided.sources where source.directory != nil {
+            found.append((path: "\(path).directory", advice: "use \(path).secretName"))
+        }
+        return found
+    }
+}

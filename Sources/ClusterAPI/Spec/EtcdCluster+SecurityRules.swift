@@ -1,0 +1,128 @@
+/// Rules between the fields of `spec.tls` and `spec.auth`.
+extension EtcdCluster {
+    private typealias Rules = [SpecRule<EtcdCluster>]
+
+    static let securityRules: [SpecRule<EtcdCluster>] = [
+        sourceRules, tlsRules, authRules, securityAdvice,
+    ].flatMap(\.self)
+
+    private static let mode = "spec.tls.mode"
+
+    private static let sourceRules: Rules = ClusterSpec.TLS.Provided().sources.map { entry in
+        exactlyOne("secretName", "directory", in: entry.path)
+    }
+
+    private static let tlsRules: Rules = [
+        .error(
+            "spec.tls.provided",
+            and: mode,
+            cel: CELRule(
+                at: "spec.tls",
+                "!has(self.mode) || self.mode != 'Provided' || (has(self.provided) "
+                    + "&& has(self.provided.server) && has(self.provided.peer) "
+                    + "&& has(self.provided.operator))",
+                says: "mode Provided requires provided.server, provided.peer and provided.operator"
+            )
+        ) { subject in
+            let tls = subject.cluster.spec.tls
+            let missing: [String] = tls.provided.sources.map(\.path).filter { !subject.has($0) }
+            guard tls.mode == .provided, !missing.isEmpty else { return nil }
+            return "mode Provided needs three certificates; set \(missing.joined(separator: ", "))"
+        },
+        .error(
+            "spec.adopt.endpoint",
+            and: mode,
+            cel: CELRule(
+                at: "spec",
+                "!has(self.adopt) || !has(self.adopt.endpoint) "
+                    + "|| !self.adopt.endpoint.matches('(?i)https://') "
+                    + "|| (has(self.tls) && has(self.tls.mode) && self.tls.mode == 'Provided')",
+                says: "an https adopt.endpoint requires tls.mode Provided"
+            )
+        ) { subject in
+            let spec = subject.cluster.spec
+            guard spec.adopt?.hasPrefix("https://") == true, spec.tls.mode != .provided else {
+                return nil
+            }
+            return "an https endpoint requires spec.tls.mode Provided, with certificates from the "
+                + "cluster's own CAs; remove spec.adopt if the adoption is complete"
+        },
+    ]
+
+    private static let authRules: Rules = [
+        // Passwords and tokens would cross the network in the clear.
+        .error(
+            "spec.auth.enabled",
+            and: mode,
+            "spec.tls.client.allowPlaintext",
+            cel: CELRule(
+                at: "spec",
+                "!has(self.auth) || !has(self.auth.enabled) || !self.auth.enabled "
+                    + "|| (has(self.tls) && has(self.tls.mode) && self.tls.mode != 'Disabled' "
+                    + "&& !(has(self.tls.client) && has(self.tls.client.allowPlaintext) "
+                    + "&& self.tls.client.allowPlaintext))",
+                says: "auth.enabled requires tls.mode Auto or Provided, without "
+                    + "tls.client.allowPlaintext"
+            )
+        ) { subject in
+            let spec = subject.cluster.spec
+            guard spec.auth.enabled == true, spec.tls.servesPlaintext else { return nil }
+            return spec.tls.isEnabled
+                ? "requires TLS for all clients; remove spec.tls.client.allowPlaintext"
+                : "requires TLS; set spec.tls.mode to Auto or Provided"
+        },
+        exactlyOne("file", "secretKeyRef", in: passwordPath),
+        requires(["name", "key"], in: passwordSecretPath),
+    ]
+
+    private static let securityAdvice: Rules = [
+        needs(.auto, "spec.tls.rotateBefore"),
+        needs(.auto, "spec.tls.extraNames"),
+        needs(.provided, "spec.tls.provided"),
+        ignored("spec.tls.client", dependingOn: [mode]) { subject in
+            subject.cluster.spec.tls.isEnabled ? nil : unless(mode, is: "Auto or Provided")
+        },
+        ignored(passwordPath, dependingOn: ["spec.auth.enabled"]) { subject in
+            subject.cluster.spec.auth.enabled == true
+                ? nil : unless("spec.auth.enabled", is: "true")
+        },
+        .warning("spec.network.address", and: mode) { subject in
+            let address = subject.cluster.spec.network.address
+            if (try? NetworkAddress(parsing: address))?.isLoopback == true { return nil }
+            return subject.cluster.plaintextWarning(reaching: address)
+        },
+    ]
+
+    /// The warning for members that listen beyond loopback; nil if all clients need TLS.
+    func plaintextWarning(reaching place: String) -> String? {
+        guard spec.tls.servesPlaintext else { return nil }
+        let remedy =
+            spec.tls.isEnabled
+            ? "remove spec.tls.client.allowPlaintext once all clients use TLS"
+            : "set spec.tls.mode to Auto"
+        return "without TLS and authentication, any client that can reach \(place) can read and "
+            + "modify all data; \(remedy)"
+    }
+
+    private static func needs(
+        _ wanted: ClusterSpec.TLS.Mode,
+        _ path: String
+    ) -> SpecRule<EtcdCluster> {
+        ignored(path, dependingOn: [mode]) { subject in
+            subject.cluster.spec.tls.mode == wanted ? nil : unless(mode, is: wanted.rawValue)
+        }
+    }
+
+    private static func exactlyOne(
+        _ first: String,
+        _ second: String,
+        in group: String
+    ) -> SpecRule<EtcdCluster> {
+        let message = "exactly one of \(first) and \(second) must be set"
+        let cel = CELRule(at: group, "has(self.\(first)) != has(self.\(second))", says: message)
+        return .error(group, cel: cel) { subject in
+            let hasOne = subject.has("\(group).\(first)") != subject.has("\(group).\(second)")
+            return subject.has(group) && !hasOne ? message : nil
+        }
+    }
+}
