@@ -78,7 +78,7 @@ extension ClusterWorker {
         // As in Kubernetes, a change of labels or annotations is not a new generation.
         let isNewSpec = wanted.spec != changed.accepted.spec
         if isNewSpec { wanted.metadata.generation += 1 }
-        changed.accepted = wanted
+        changed.accept(wanted)
         changed.source = spec.source
         changed.sourceFolder = spec.sourceIdentity
         try await save(changed)

@@ -36,12 +36,12 @@ import Testing
 
     @Test func `rule 35: another format is refused by its number`() {
         let text = String(decoding: StateFile.encode(record), as: UTF8.self)
-        for (number, age) in [(2, "older"), (4, "newer")] {
+        for (number, age, limit) in [(2, "older", 3), (5, "newer", 4)] {
             let other = "{\"format\":\(number)" + text.dropFirst("{\"format\":3".count)
             let error = #expect(throws: StateFile.Unusable.self) {
                 try StateFile.decode(ClusterRecord.self, from: Array(other.utf8))
             }
-            let reason = "format \(number) is \(age) than the supported format 3"
+            let reason = "format \(number) is \(age) than the supported format \(limit)"
             #expect(error?.reason == reason)
         }
     }

@@ -51,7 +51,8 @@ extension FieldType {
     /// What the form does not say, for a field at this place.
     func celRules(at place: FieldPath) -> [CELRule] {
         switch self {
-        case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .hosts, .object, .objects:
+        case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .hosts, .object,
+            .objects:
             return []
         case .quantity(let range):
             // The bounds of a plain number are in the form.

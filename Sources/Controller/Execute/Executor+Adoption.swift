@@ -22,7 +22,7 @@ extension Executor {
             throw OperatorError(.member, "cannot adopt the cluster: \(error)", at: endpoint)
         }
         let addresses = try list.entries.map { entry throws(OperatorError) in
-            try address(of: entry, at: endpoint)
+            try address(of: entry, cluster.spec, at: endpoint)
         }
         for address in addresses {
             guard let why = await runtime.adoptionBlocker(at: address.clientURL) else { continue }
@@ -40,6 +40,7 @@ extension Executor {
 
     private func address(
         of entry: MemberList.Entry,
+        _ spec: ClusterSpec,
         at endpoint: String
     ) throws(OperatorError) -> ClusterRecord.Member.Address {
         let name = entry.name.isEmpty ? entry.id.description : entry.name
@@ -52,12 +53,20 @@ extension Executor {
                 remedy: "start and promote the member, or remove it"
             )
         }
-        guard client.hasPrefix("http://"), peer.hasPrefix("http://") else {
-            throw OperatorError(
-                .refused,
-                "cannot adopt the cluster: member \(name) uses TLS, which is not supported yet",
-                at: endpoint
-            )
+        for url in [client, peer] where !url.hasPrefix("http://") {
+            guard url.hasPrefix("https://") else {
+                let what = "cannot adopt the cluster: member \(name) has the unsupported URL \(url)"
+                throw OperatorError(.refused, what, at: endpoint)
+            }
+            // The members trust only their own CAs, and the operator cannot change that.
+            guard spec.tls.mode == .provided else {
+                throw OperatorError(
+                    .refused,
+                    "cannot adopt the cluster: member \(name) uses TLS",
+                    at: endpoint,
+                    remedy: "set spec.tls.mode to Provided, with certificates from its CAs"
+                )
+            }
         }
         return .init(clientURL: client, peerURL: peer)
     }

@@ -6,6 +6,11 @@ extension Executor {
     func checkBinary(of spec: ClusterSpec) async throws(OperatorError) {
         let installed = programs.path(of: spec.engine)
         _ = try programs.pin(installed)
+        if !spec.isEmbedded, spec.tls.client.allowPlaintext,
+            let why = spec.plaintextProblem(with: try await programs.version(of: installed))
+        {
+            throw OperatorError(.refused, why, at: "spec.tls.client.allowPlaintext")
+        }
         guard case .etcd(version: _?, _, _) = spec.engine,
             let why = spec.hindrance(of: try await programs.version(of: installed))
         else { return }
@@ -55,6 +60,7 @@ extension Executor {
     /// - Parameter restore: Gives the cluster its initial data.
     func begin(
         _ record: inout ClusterRecord,
+        _ seen: Observation,
         with restore: Recovery? = nil
     ) async throws(OperatorError) {
         let spec = record.applied.spec
@@ -68,7 +74,8 @@ extension Executor {
                 program: pinned.program,
                 sha256: pinned.sha256,
                 arguments: flags.arguments(member),
-                spec: spec
+                spec: spec,
+                trustHash: seen.trustHash
             )
             started.update(member.name) { $0.launch = launch }
         }

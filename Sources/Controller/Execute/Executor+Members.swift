@@ -8,12 +8,13 @@ extension Executor {
         _ record: inout ClusterRecord,
         _ seen: Observation
     ) async throws(OperatorError) {
-        let spec = ClusterView(record, seen).specForNewMembers
+        let view = ClusterView(record, seen)
+        let (spec, tls) = (view.specForNewMembers, view.securesNewPeers)
         let slot = try await runtime.placeNewMember(of: record, in: spec.network)
         // The disk of the member that is being replaced may be gone for good.
         let missing = await volumes.missingDisks(of: spec)
         let disk = record.nextDisk(of: spec, without: missing)
-        try await changeMembers(&record) { $0.allocateMember(in: slot, on: disk) }
+        try await changeMembers(&record) { $0.allocateMember(in: slot, on: disk, peerTLS: tls) }
         await runtime.reserve(record)
     }
 

@@ -40,7 +40,7 @@ extension Executor {
             var next = record
             if let past = prepared.past { next.inherit(past, at: now) }
             next.restores = (next.restores ?? []).filter { $0.id != prepared.id } + [entry]
-            try await begin(&next, with: recovery)
+            try await begin(&next, seen, with: recovery)
             record = next
             return
         }

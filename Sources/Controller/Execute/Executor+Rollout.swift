@@ -5,17 +5,19 @@ import Planning
 extension Executor {
     func beginRollout(
         to target: EtcdCluster,
-        _ record: inout ClusterRecord
+        _ record: inout ClusterRecord,
+        _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
         let pinned = try targetBinary(for: target, record)
-        let rollout = Rollout(
-            target: target,
-            goal: record.accepted,
-            program: pinned.program,
-            sha256: pinned.sha256
-        )
         let before = record.rollout?.target ?? record.applied
-        try await changeMembers(&record) { $0.rollout = rollout }
+        try await changeMembers(&record) {
+            $0.beginRollout(
+                to: target,
+                program: pinned.program,
+                sha256: pinned.sha256,
+                trustHash: seen.trustHash
+            )
+        }
         return .changed(
             from: "generation \(before.metadata.generation)",
             to: "generation \(target.metadata.generation)"
@@ -63,11 +65,8 @@ extension Executor {
     }
 
     func finishRollout(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
-        guard let rollout = record.rollout else { return .unchanged }
-        try await changeMembers(&record) { record in
-            record.applied = rollout.target
-            record.rollout = nil
-        }
+        guard record.rollout != nil else { return .unchanged }
+        try await changeMembers(&record) { $0.finishRollout() }
         return .done
     }
 

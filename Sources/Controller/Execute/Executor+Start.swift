@@ -97,7 +97,8 @@ extension Executor {
             program: pinned.program,
             sha256: pinned.sha256,
             arguments: MemberFlags(record: record, spec: spec).arguments(member, joining: list),
-            spec: spec
+            spec: spec,
+            trustHash: seen.trustHash
         )
         record.update(name) { $0.launch = launch }
         return nil

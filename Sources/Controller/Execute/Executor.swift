@@ -110,7 +110,7 @@ package struct Executor: Sendable {
         case .allocate, .adopt, .rebuildRecord: return .unchanged
         case .begin:
             guard record.phase == .planned else { return .unchanged }
-            try await begin(&record)
+            try await begin(&record, seen)
         case .markBootstrapped: try await changeMembers(&record) { $0.phase = .bootstrapped }
         case .setDesiredState(let desired): try await change(&record) { $0.want(desired) }
 
@@ -170,7 +170,7 @@ package struct Executor: Sendable {
                 try await disarm(alarms, record, seen)
             }
 
-        case .beginRollout(let target): return try await beginRollout(to: target, &record)
+        case .beginRollout(let target): return try await beginRollout(to: target, &record, seen)
         case .update(let name): return try await updateMember(name, &record)
         case .reconfigure(let name, let keepsEngine):
             return try await reconfigure(name, keepsEngine: keepsEngine, &record)

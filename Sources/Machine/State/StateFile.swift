@@ -1,6 +1,7 @@
 import Checksum
 package import Controller
 import FoundationEssentials
+import Planning
 package import Storage
 
 /// The envelope of every state file: still one JSON object, with a format number and a checksum.
@@ -11,6 +12,9 @@ package import Storage
 /// Another format is refused, never guessed at (safety rule 35).
 package enum StateFile {
     package static let format = 3
+    /// For a record that uses TLS or managed authentication. An operator that knows only `format`
+    /// would drop those settings, and then replace members that it cannot reach.
+    package static let securedFormat = 4
     /// A record has the spec up to four times, and its file may have 1 MiB, of which JSON makes
     /// twice as much at worst.
     private static let maxSize = 32 << 20
@@ -22,7 +26,9 @@ package enum StateFile {
 
     package static func encode(_ value: some Encodable) -> [UInt8] {
         let body = JSON.encode(value, pretty: true)
-        return Array("{\"format\":\(format),\"crc32c\":\"\(checksum(body[...]))\",\"body\":".utf8)
+        let isSecured = (value as? ClusterRecord)?.usesSecurityFeatures == true
+        let number = isSecured ? securedFormat : format
+        return Array("{\"format\":\(number),\"crc32c\":\"\(checksum(body[...]))\",\"body\":".utf8)
             + body + Array("}\n".utf8)
     }
 
@@ -39,9 +45,9 @@ package enum StateFile {
         guard let found = Int(String(decoding: digits, as: UTF8.self)) else {
             throw Unusable(reason: "not a state file")
         }
-        guard found == format else {
-            let age = found > format ? "newer" : "older"
-            let reason = "format \(found) is \(age) than the supported format \(format)"
+        guard (format...securedFormat).contains(found) else {
+            let (age, limit) = found > format ? ("newer", securedFormat) : ("older", format)
+            let reason = "format \(found) is \(age) than the supported format \(limit)"
             throw Unusable(reason: reason)
         }
         guard take(",\"crc32c\":\"", from: &rest) else {

@@ -12,8 +12,8 @@ package struct DryRun {
     package private(set) var losesQuorum = false
     /// A step that cannot be simulated; the dry run ends with it.
     package private(set) var surprise: Step?
-    /// What members run at first.
-    private let program: LaunchRecord
+    /// What members run, apart from a rollout in progress.
+    private var program: LaunchRecord
 
     /// Something that was done.
     package struct Act: Hashable, Sendable {
@@ -54,6 +54,11 @@ package struct DryRun {
             return observed
         }
         seen.memberList = DryRun.list(of: record)
+        if record.usesTLS {
+            let running = record.members.lazy.compactMap { $0.launch?.tls?.trustHash }.first
+            let hash = record.rollout?.tls?.trustHash ?? running ?? "old"
+            seen.certificates = CertificateObservation(trustHash: hash)
+        }
         self.init(seen)
     }
 
@@ -66,12 +71,16 @@ package struct DryRun {
 
     /// What a changed spec makes of it.
     package mutating func accept(_ spec: ClusterSpec) {
+        // Another source of certificates brings other CAs.
+        if spec.tls.isEnabled, spec.tls.mode != record.tlsSpec?.mode {
+            seen.certificates = CertificateObservation(trustHash: spec.tls.mode.rawValue)
+        }
         seen.spec = spec
         seen.generation += 1
-        change { record in
-            record.accepted.spec = spec
-            record.accepted.metadata.generation += 1
-        }
+        var edited = record.accepted
+        edited.spec = spec
+        edited.metadata.generation += 1
+        change { $0.accept(edited) }
     }
 
     /// Goes on until there is nothing to do for a minute, and returns what was done.
@@ -115,13 +124,10 @@ package struct DryRun {
         switch step {
         case .beginRollout(let target):
             let isNew = target.spec.renewsProgram(of: record.applied.spec)
-            let rollout = Rollout(
-                target: target,
-                goal: record.accepted,
-                program: isNew ? "new" : program.program,
-                sha256: isNew ? "new" : program.sha256
-            )
-            change { $0.rollout = rollout }
+            let name = isNew ? "new" : program.program
+            let sha256 = isNew ? "new" : program.sha256
+            let hash = seen.trustHash
+            change { $0.beginRollout(to: target, program: name, sha256: sha256, trustHash: hash) }
         case .update(let name):
             let next = record.member(name).flatMap(record.wantedLaunch)
             change { $0.update(name) { $0.next = next } }
@@ -141,10 +147,11 @@ package struct DryRun {
             end(name, .stopped)
         case .haltRollout(let why): change { $0.rollout?.halted = why }
         case .finishRollout:
-            change { record in
-                if let target = record.rollout?.target { record.applied = target }
-                record.rollout = nil
+            if let rollout = record.rollout {
+                program.program = rollout.program
+                program.sha256 = rollout.sha256
             }
+            change { $0.finishRollout() }
         case .start(let name, _): start(name)
         case .moveLeader(let name):
             let id = record.member(name)?.id
@@ -169,9 +176,10 @@ package struct DryRun {
     private mutating func changeMembers(_ step: Step) {
         switch step {
         case .allocateMember:
-            let spec = ClusterView(record, seen).specForNewMembers
+            let view = ClusterView(record, seen)
+            let (spec, tls) = (view.specForNewMembers, view.securesNewPeers)
             let slot = freeSlot(in: spec.network)
-            change { $0.allocateMember(in: slot, on: $0.nextDisk(of: spec)) }
+            change { $0.allocateMember(in: slot, on: $0.nextDisk(of: spec), peerTLS: tls) }
             if let name = record.members.last?.name {
                 seen.members.append(MemberObservation(name: name, directory: .gone))
             }
@@ -218,6 +226,7 @@ package struct DryRun {
         let rollout = ClusterView(record, seen).joinsWithRollout ? record.rollout : nil
         let spec = ClusterView(record, seen).specForNewMembers
         let program = program
+        let trustHash = seen.trustHash
         change { record in
             let flags = MemberFlags(record: record, spec: spec)
             record.update(name) { member in
@@ -226,7 +235,8 @@ package struct DryRun {
                         program: rollout?.program ?? program.program,
                         sha256: rollout?.sha256 ?? program.sha256,
                         arguments: flags.arguments(member, joining: list),
-                        spec: spec
+                        spec: spec,
+                        trustHash: trustHash
                     )
                 }
                 member.takeNextLaunch()

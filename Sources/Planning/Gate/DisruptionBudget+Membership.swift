@@ -66,6 +66,10 @@ extension DisruptionBudget {
         if let unknown = cluster.memberWithUnreadableData {
             return held("not replacing it while the state of \(unknown.name)'s data is unknown")
         }
+        // A member whose peers reject its certificate looks hung, and so would its replacement.
+        if cause == .unhealthy, cluster.seen.certificateExpiry != nil {
+            return held("not replacing it while a certificate is expired")
+        }
         // One removal at a time, unless the earlier one cannot finish until this member is gone.
         let isDown = member.id != nil && !voters.isHealthy(member.id)
         let earlier = cluster.leaving.first { other in

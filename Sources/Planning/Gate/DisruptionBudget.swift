@@ -147,6 +147,8 @@ struct DisruptionBudget {
     private func mayRollBack(_ member: MemberView) -> Bool {
         !member.isRunning || member.observed.isStopping || mayRestartInPlace(member)
             || cluster.keepsSmallClusterDown(member)
+            || cluster.isLockedOutByUpdate(member)
+                && !VoterSet.toleratesFailure(cluster.members.count)
     }
 
     /// The others keep a quorum, or the spec asks for too few members for that. A brief outage
@@ -178,6 +180,8 @@ struct DisruptionBudget {
 
     private var rolloutBlocker: String? {
         if let edit = cluster.editAwaitingBackup { return "for a backup because \(edit) changed" }
+        let target = cluster.record.rollout?.target ?? cluster.record.applied
+        if cluster.lackOfCertificates(for: target.spec) != nil { return "for usable certificates" }
         guard let list = cluster.list else { return "for a quorum to confirm the member list" }
         if let name = findings.blocked.keys.min() {
             return "for the problem with \(name) to be resolved"

@@ -70,6 +70,8 @@ package struct Observation: Hashable, Sendable {
     package var prepared: PreparedRestore?
     /// Embedded members serve data that has authentication enabled; nil if unknown.
     package var isAuthenticationIgnored: Bool?
+    /// Nil if the cluster uses no TLS.
+    package var certificates: CertificateObservation?
     /// The step that is running in the background, across reconciles.
     package var runningStep: Step?
     /// Why the machine's processes could not be listed; nil if they could.
@@ -129,8 +131,9 @@ extension Observation {
     /// Why a member denies the operator access, and what to do; nil if none does.
     var refusal: String? {
         members.first { $0.probe.verdict == .denied }.map { member in
-            "\(member.name) denied the operator access (\(member.probe.message)): check that "
-                + "spec.auth.credentialsFile names a user with the root role"
+            let tls = certificates == nil ? "" : "the condition CertificatesValid, and "
+            return "\(member.name) denied the operator access (\(member.probe.message)): check "
+                + "\(tls)that spec.auth.credentialsFile names a user with the root role"
         }
     }
 

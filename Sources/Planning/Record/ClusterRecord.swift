@@ -70,6 +70,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     /// The resource that the members were configured from, apart from changes by a rollout in
     /// progress.
     @Shared package var applied: EtcdCluster
+    /// The last enabled TLS settings, while TLS is being turned off.
+    package internal(set) var retiringTLS: ClusterSpec.TLS?
     /// The file that declared the cluster.
     package var source: String
     /// Identifies the directory of `source`, so that a different one at the same path is noticed
@@ -82,7 +84,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         case members, nextOrdinal, departed
         case unmanagedVoters = "strangers"
         case recovery, restores, lastDataLoss, predecessors, rollout, defaults, accepted, applied
-        case source, sourceFolder
+        case retiringTLS, source, sourceFolder
     }
 
     /// A member's address and its pair of ports within a block. A removed member frees its slot,
@@ -117,8 +119,15 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 
         package var clientPort: Int { block + 2 * number }
         package var peerPort: Int { clientPort + 1 }
-        package var clientURL: String { "http://\(hostPort(address, clientPort))" }
-        package var peerURL: String { "http://\(hostPort(address, peerPort))" }
+        package var clientURL: String { clientURL(tls: false) }
+        package var peerURL: String { peerURL(tls: false) }
+
+        package func clientURL(tls: Bool) -> String { url(clientPort, tls: tls) }
+        package func peerURL(tls: Bool) -> String { url(peerPort, tls: tls) }
+
+        private func url(_ port: Int, tls: Bool) -> String {
+            "\(tls ? "https" : "http")://\(hostPort(address, port))"
+        }
     }
 
     package struct Member: Hashable, Sendable, Codable {
@@ -149,6 +158,9 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         /// The address of an adopted member, which runs outside the operator until it is replaced.
         /// Its slot is unused, and reserved for the replacement.
         package private(set) var adopted: Address?
+        /// True if the peer URL is https, and otherwise nil. Peers know a member by that URL, so it
+        /// never changes.
+        let peerTLS: Bool?
 
         /// The URLs of an adopted member.
         package struct Address: Hashable, Sendable, Codable {
@@ -171,7 +183,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
             hasLog: Bool = false,
             launch: LaunchRecord? = nil,
             disk: String? = nil,
-            adopted: Address? = nil
+            adopted: Address? = nil,
+            peerTLS: Bool = false
         ) {
             self.name = name
             self.ordinal = ordinal
@@ -183,10 +196,15 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
             self.launch = launch
             self.disk = disk
             self.adopted = adopted
+            self.peerTLS = peerTLS ? true : nil
         }
 
-        package var clientURL: String { adopted?.clientURL ?? slot.clientURL }
-        package var peerURL: String { adopted?.peerURL ?? slot.peerURL }
+        /// https once the member's configuration serves it.
+        package var clientURL: String {
+            adopted?.clientURL ?? slot.clientURL(tls: hasPeerTLS || launch?.tls != nil)
+        }
+
+        package var peerURL: String { adopted?.peerURL ?? slot.peerURL(tls: hasPeerTLS) }
     }
 
     package init(
@@ -232,7 +250,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     /// Assigns the slots, which determine the IDs and members. Allowed only in the phase `planned`.
     package mutating func place(in slots: [Slot]) {
         guard phase == .planned else { fatalError("\(name) has started; its ids must stay") }
-        let identity = ExpectedIdentity(peerURLs: slots.map(\.peerURL), token: token)
+        let tls = applied.spec.tls.isEnabled
+        let identity = ExpectedIdentity(peerURLs: slots.map { $0.peerURL(tls: tls) }, token: token)
         clusterID = identity.clusterID
         members = []
         for (ordinal, pair) in zip(slots, identity.memberIDs).enumerated() {
@@ -242,7 +261,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
                     ordinal: ordinal,
                     slot: pair.0,
                     id: pair.1,
-                    disk: nextDisk(of: applied.spec)
+                    disk: nextDisk(of: applied.spec),
+                    peerTLS: tls
                 )
             )
         }
@@ -283,13 +303,16 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
     package var program: String
     /// SHA-256 of that copy, lower-case hexadecimal.
     package var sha256: String
-    /// All but `--data-dir` and `--initial-cluster-state`, which are added at each start.
+    /// All but `--data-dir`, `--initial-cluster-state` and the certificate files, which are added
+    /// at each start.
     package var arguments: [String]
     /// The `spec.restartedAt` that this was created from. A new value changes the record, and so
     /// causes a restart.
     package var restartedAt: String?
     /// The `spec.pod` that it runs with; nil for the default.
     package var pod: ClusterSpec.Pod?
+    /// Nil if it has no certificates.
+    package var tls: LaunchTLS?
 
     package init(
         program: String,
@@ -304,7 +327,13 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
     }
 
     /// Takes the rest from the spec that the arguments were made from.
-    package init(program: String, sha256: String, arguments: [String], spec: ClusterSpec) {
+    package init(
+        program: String,
+        sha256: String,
+        arguments: [String],
+        spec: ClusterSpec,
+        trustHash: String?
+    ) {
         self.init(
             program: program,
             sha256: sha256,
@@ -312,6 +341,7 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
             restartedAt: spec.restartedAt
         )
         pod = spec.pod.isDefault ? nil : spec.pod
+        tls = LaunchTLS(spec.tls, trustHash: trustHash)
     }
 }
 
@@ -359,7 +389,11 @@ extension ClusterRecord {
     }
 
     /// Records a new member, which will join the running cluster as a learner.
-    package mutating func allocateMember(in slot: Slot, on disk: String? = nil) {
+    package mutating func allocateMember(
+        in slot: Slot,
+        on disk: String? = nil,
+        peerTLS: Bool = false
+    ) {
         members.append(
             Member(
                 name: "\(name)-\(nextOrdinal)",
@@ -367,7 +401,8 @@ extension ClusterRecord {
                 slot: slot,
                 id: nil,
                 isVoter: false,
-                disk: disk
+                disk: disk,
+                peerTLS: peerTLS
             )
         )
         nextOrdinal += 1

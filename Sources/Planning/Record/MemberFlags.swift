@@ -36,7 +36,12 @@ package struct MemberFlags {
         _ member: ClusterRecord.Member,
         like launch: LaunchRecord
     ) -> [String] {
-        let own = LaunchRecord(program: "", sha256: "", arguments: arguments(member))
+        // The client URLs must have the schemes that the rest of the configuration can serve.
+        var alike = spec
+        alike.tls.mode = launch.tls == nil ? .disabled : .auto
+        alike.tls.client.allowPlaintext = launch.servesPlaintext
+        let flags = MemberFlags(record: record, spec: alike)
+        let own = LaunchRecord(program: "", sha256: "", arguments: flags.arguments(member))
         return launch.arguments.map { argument in
             let name = String(argument.drop { $0 == "-" }.prefix { $0 != "=" })
             guard MemberFlags.identity.contains(name), let value = own.value(of: name) else {
@@ -54,7 +59,7 @@ package struct MemberFlags {
 
     private func arguments(_ member: ClusterRecord.Member, initialCluster: String) -> [String] {
         let settings = spec.settings
-        let client = member.clientURL
+        let client = clientURLs(of: member.slot)
         let peer = member.peerURL
         var own: [(String, String)] = [
             ("name", member.name),
@@ -85,7 +90,38 @@ package struct MemberFlags {
         if case .embedded(let compatibility) = spec.engine {
             own.append(("compatibility", compatibility))
         }
+        own += tlsFlags(of: member.slot)
         return (own + settings.extraArgs.map { ($0.name, $0.value) }).map { "--\($0.0)=\($0.1)" }
+    }
+
+    /// With both schemes, one port serves both.
+    private func clientURLs(of slot: ClusterRecord.Slot) -> String {
+        var urls: [String] = []
+        if spec.tls.isEnabled { urls.append(slot.clientURL(tls: true)) }
+        if spec.tls.servesPlaintext { urls.append(slot.clientURL(tls: false)) }
+        return urls.joined(separator: ",")
+    }
+
+    /// All but those that name files, which `LaunchTLS` has.
+    private func tlsFlags(of slot: ClusterRecord.Slot) -> [(String, String)] {
+        guard spec.tls.isEnabled else { return [] }
+        var names = ["peer-client-cert-auth"]
+        if spec.tls.client.requireCertificate { names.append("client-cert-auth") }
+        // etcd resolves a peer's certificate names to check its IP address, which fails while a
+        // Pod's DNS record is new (etcd-io/etcd#8268).
+        if slot.domain != nil {
+            names.append("\(usesExperimentalPrefix ? "experimental-" : "")\(Self.skipPeerCheck)")
+        }
+        return names.map { ($0, "true") }
+    }
+
+    private static let skipPeerCheck = "peer-skip-client-san-verification"
+
+    private var usesExperimentalPrefix: Bool {
+        guard case .etcd(let text?, _, _) = spec.engine,
+            let version = EtcdVersion(text) ?? EtcdVersion("\(text).0")
+        else { return true }
+        return version < EtcdVersion(3, 6)
     }
 
     /// A member that joins must name all that are listed. Only its own name matters: for one that

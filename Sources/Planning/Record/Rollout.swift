@@ -17,6 +17,8 @@ package struct Rollout: Hashable, Sendable, Codable {
     package var sha256: String
     /// Why the rollout is halted until the spec changes; nil while it proceeds.
     package var halted: String?
+    /// Nil if the target uses no TLS.
+    package var tls: RolloutTLS?
 
     package init(target: EtcdCluster, goal: EtcdCluster, program: String, sha256: String) {
         self.target = target
@@ -44,7 +46,7 @@ extension LaunchRecord {
             launch.arguments.filter { !$0.hasPrefix("--initial-cluster=") }
         }
         return program == other.program && sha256 == other.sha256 && pod == other.pod
-            && rest(self) == rest(other)
+            && tls == other.tls && rest(self) == rest(other)
     }
 
     fileprivate func milliseconds(_ flag: String) -> Duration? {
@@ -67,6 +69,25 @@ extension ClusterSpec {
 }
 
 extension ClusterRecord {
+    /// Starts a rollout to `target`, in place of any other.
+    package mutating func beginRollout(
+        to target: EtcdCluster,
+        program: String,
+        sha256: String,
+        trustHash: String?
+    ) {
+        var next = Rollout(target: target, goal: accepted, program: program, sha256: sha256)
+        next.tls = rolloutTLS(to: target.spec, trustHash: trustHash)
+        rollout = next
+    }
+
+    package mutating func finishRollout() {
+        guard let target = rollout?.target else { return }
+        applied = target
+        rollout = nil
+        if !usesTLS { retiringTLS = nil }
+    }
+
     /// The spec that selected this configuration's binary.
     package func spec(behind launch: LaunchRecord) -> ClusterSpec {
         if let rollout, rollout.sha256 == launch.sha256 { return rollout.target.spec }
@@ -82,7 +103,8 @@ extension ClusterRecord {
             program: rollout.program,
             sha256: rollout.sha256,
             arguments: MemberFlags(record: self, spec: spec).arguments(member, insteadOf: launch),
-            spec: spec
+            spec: spec,
+            trustHash: rollout.tls?.trustHash
         )
     }
 
@@ -103,13 +125,12 @@ extension ClusterRecord {
         wantedLaunch(of: member).map { $0 != member.next ?? member.launch } ?? false
     }
 
-    /// Whether the member's address or storage path is no longer the desired one. It is then
-    /// replaced rather than moved: its peers know it by its address, and copying data is left to
-    /// Raft.
+    /// Whether the member's peer URL or storage path is no longer the desired one. It is then
+    /// replaced rather than moved: its peers know it by that URL, and copying data is left to Raft.
     func isMisplaced(_ member: Member) -> Bool {
         let disks = (rollout?.target ?? applied).spec.storage.paths
         let isOnItsDisk = member.disk.map(disks.contains) ?? disks.isEmpty
-        if !isOnItsDisk { return true }
+        if !isOnItsDisk || hasOldPeerScheme(member) { return true }
         guard member.slot.domain == nil, let network = rollout?.target.spec.network else {
             return false
         }
@@ -144,7 +165,8 @@ extension ClusterRecord {
             program: launch.program,
             sha256: launch.sha256,
             arguments: flags.arguments(member, insteadOf: launch),
-            spec: spec
+            spec: spec,
+            trustHash: rollout.tls?.trustHash
         )
     }
 
@@ -166,7 +188,7 @@ extension ClusterRecord {
     /// The next rollout target on the way to `spec`. That is `spec` itself, unless leaders with the
     /// old or new heartbeat interval would be too slow for followers with the other election
     /// timeout (safety rule 22). Then it is an intermediate spec with the shortest heartbeat and
-    /// the longest timeout, which is compatible with all.
+    /// the longest timeout, which is compatible with all. TLS is turned on and off in stages too.
     package func target(for spec: ClusterSpec) -> EtcdCluster {
         let launches = members.flatMap { [$0.launch, $0.next].compactMap { $0 } }
         // A joining member may get the applied settings.
@@ -177,6 +199,7 @@ extension ClusterRecord {
             [old.electionTimeout] + launches.compactMap { $0.milliseconds("election-timeout") }
         var target = accepted
         target.spec = spec
+        target.spec.tls = stage(toward: spec.tls)
         let settings = spec.settings
         let least = ClusterSpec.Settings.leastBeats
         let isSafe =

@@ -10,8 +10,8 @@ package struct SpecDifference: Hashable, Sendable, Codable {
     /// Members may get another version of etcd by it, or get another place on the network.
     var isUpgrade: Bool {
         path.hasPrefix("spec.engine.") || path.hasPrefix("spec.network.")
-            // It brings the program that is installed by then.
-            || path == "spec.restartedAt"
+            // These bring the program that is installed by then.
+            || path == "spec.restartedAt" || path == "spec.tls.mode"
     }
 
     /// What members are launched with, in the schema's order: only a roll-out may change it (safety

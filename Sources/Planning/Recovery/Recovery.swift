@@ -121,14 +121,16 @@ extension ClusterRecord {
         guard let survivor = member(source.survivor) else { return nil }
         let seedName = "\(name)-\(nextOrdinal)"
         let slot = survivor.slot.domain.map { Slot(member: seedName, domain: $0) } ?? survivor.slot
-        let identity = ExpectedIdentity(peerURLs: [slot.peerURL], token: source.token)
+        let tls = survivor.hasPeerTLS
+        let identity = ExpectedIdentity(peerURLs: [slot.peerURL(tls: tls)], token: source.token)
         let seed = Member(
             name: seedName,
             ordinal: nextOrdinal,
             slot: slot,
             id: identity.memberIDs[0],
             launched: true,
-            hasLog: true
+            hasLog: true,
+            peerTLS: tls
         )
         return (seed, identity.clusterID)
     }

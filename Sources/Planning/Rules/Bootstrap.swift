@@ -61,6 +61,9 @@ extension ClusterView {
             findings.block(member.name, .bootstrapRefused, message)
         }
         if let refusal = findings.blockedProposal() { return [refusal] }
+        if let lack = lackOfCertificates(for: spec) {
+            return [.wait(for: "usable certificates", because: lack, .bootstrapping)]
+        }
         guard let wanted = wantedRestore else {
             let starts = members.map { Step.start(member: $0.name, as: .new) }
             return [.act([.begin] + starts, because: "the cluster is new", .bootstrapping)]

@@ -19,6 +19,7 @@ extension ClusterView {
                 + "process, or run it on a copy elsewhere"
             findings.note(.degraded, .foreignProcess, message)
         }
+        noteCertificates(&findings)
         if record.phase == .planned { return [] }
         if let restore = spec.restore, record.ignores(restore) {
             let message =
@@ -81,6 +82,8 @@ extension ClusterView {
             findings.note(.underway, .rollingOut, rolloutProgress)
         } else if !SpecDifference.all(of: record, to: spec).isEmpty {
             findings.note(.underway, .rollingOut, "\(rollout) is pending")
+        } else if let change = tlsChange {
+            findings.note(.underway, .rollingOut, "a rollout is pending, because \(change)")
         }
     }
 }

@@ -35,6 +35,8 @@ extension ClusterView {
     func haltForFailedLearner(timedOut: Bool = false) -> [Proposal] {
         guard let rollout = record.rollout, rollout.halted == nil, isSurging else { return [] }
         for member in members where member.isJoining && !record.isLaunchedOtherwise(member.record) {
+            // It joined for an earlier rollout, and may fail because of its peer URL.
+            if record.hasOldPeerScheme(member.record) { continue }
             // A member that only waits for a node or a volume may still get one.
             if member.absence?.blamesConfiguration == true, let failure = failedStart(of: member) {
                 let why = "\(member.name) \(failure)"
@@ -64,6 +66,9 @@ extension ClusterView {
 
     /// Members hang for many reasons, so the configuration is blamed only after a restart.
     private func hang(of member: MemberView) -> String? {
+        if isLockedOutByUpdate(member) {
+            return "denies the operator access with the new TLS settings (\(member.probe.message))"
+        }
         let failsAlone = member.observed.hasFailedRestart && voters.hasQuorum
         guard member.health == .unresponsive, failsAlone || keepsSmallClusterDown(member) else {
             return nil

@@ -45,8 +45,15 @@ extension ClusterView {
         let target = record.target(for: spec)
         let current = record.rollout?.target.spec ?? record.applied.spec
         let differences = SpecDifference.all(from: current, of: record, to: target.spec)
-        guard !differences.isEmpty else { return nil }
-        var why = differences.map(\.description).joined(separator: ", ")
+        guard lackOfCertificates(for: target.spec) == nil else { return nil }
+        var causes = differences.map(\.description)
+        if let change = tlsChange { causes.append(change) }
+        // An edit resumes a halted rollout even if it first needs the same stage of TLS.
+        if causes.isEmpty, record.rollout?.halted != nil, target.spec.tls.isEnabled {
+            causes.append("the spec changed after the rollout halted")
+        }
+        guard !causes.isEmpty else { return nil }
+        var why = causes.joined(separator: ", ")
         if differences.contains(where: \.isUpgrade), !spec.backup.store.isThere,
             spec.upgrade.backupFirst == .required
         {

@@ -19,6 +19,11 @@ extension ClusterView {
                     findings.block(name, .noSpace, why)
                     continue
                 }
+                if let lack = lackOfCertificates(toStart: member) {
+                    let message = "cannot start \(name) without certificates: \(lack)"
+                    findings.block(name, .certificatesInvalid, message)
+                    continue
+                }
                 let exits = member.observed.exits
                 if let cause = exits.last?.cause, exits.streak > 1 {
                     findings.note(.degraded, cause.reason, "\(name) \(cause)", member: name)

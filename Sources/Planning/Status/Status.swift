@@ -32,6 +32,8 @@ package func status(
     status.restores = seen.restoreHistory
     status.warnings = seen.specWarnings.isEmpty ? nil : seen.specWarnings
     status.judgeAuthentication(seen)
+    status.tls = seen.tlsStatus
+    status.set(.certificatesValid, seen.certificateHealth, at: seen.now.wall)
     status.set(.backupHealthy, seen.backups.map(seen.backupHealth), at: seen.now.wall)
     status.set(.restoreDrillPassed, seen.drillHealth, at: seen.now.wall)
     // Without a new comparison, the condition keeps its last value.

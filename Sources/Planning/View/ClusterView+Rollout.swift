@@ -47,6 +47,8 @@ extension ClusterView {
         let state =
             if record.isAdopting {
                 "managed by this operator"
+            } else if record.members.contains(where: record.hasOldPeerScheme) {
+                "on \(record.rollout?.tls?.securesPeers == true ? "https" : "http") peer URLs"
             } else if let rollout = record.rollout {
                 "updated to generation \(rollout.target.metadata.generation)"
             } else {
@@ -57,7 +59,7 @@ extension ClusterView {
 
     /// Why the rollout of the current spec has halted; nil if it has not.
     var rolloutHalt: String? {
-        guard let rollout = record.rollout, let why = rollout.halted,
+        guard let rollout = record.rollout, let why = rollout.halted, !hasNewTrust,
             SpecDifference.all(from: rollout.goal.spec, of: record, to: spec).isEmpty
         else { return nil }
         return why

@@ -151,7 +151,7 @@ extension Convergence {
         case .scaling: "adds or removes members"
         case .rolling: "restarts members"
         case .surge: "replaces members"
-        case .staged: "rolling restarts; turning TLS on or off also replaces members"
+        case .staged: "restarts or replaces members"
         case .newVolumes: "applies to new volumes"
         case .creation: "has no effect after creation"
         case .restore: "restores the cluster"

@@ -1,0 +1,58 @@
+import ClusterAPI
+
+extension ClusterView {
+    /// Whether the next member to be allocated gets an https peer URL.
+    package var securesNewPeers: Bool {
+        if joinsWithRollout, let rollout = record.rollout {
+            return rollout.tls?.securesPeers ?? false
+        }
+        let peers = staying.isEmpty ? members : staying
+        return record.applied.spec.tls.isEnabled && peers.allSatisfy(\.record.hasPeerTLS)
+    }
+
+    /// Why no member may be started by this spec; nil if one may.
+    func lackOfCertificates(for spec: ClusterSpec) -> String? {
+        spec.tls.isEnabled ? seen.lackOfCertificates : nil
+    }
+
+    /// Why the member may not be started with its configuration; nil if it may.
+    func lackOfCertificates(toStart member: MemberView) -> String? {
+        // A joining member is configured as it first starts.
+        if member.isJoining, !member.record.launched {
+            return lackOfCertificates(for: specForNewMembers)
+        }
+        let launch = member.record.next ?? member.record.launch
+        return launch?.tls == nil ? nil : seen.lackOfCertificates
+    }
+
+    /// Why another rollout is due, although the spec may have been rolled out; nil if none is.
+    var tlsChange: String? {
+        guard record.usesTLS else { return nil }
+        return record.tlsChange(to: record.target(for: spec).spec, trustHash: seen.trustHash)
+    }
+
+    /// The CA bundles differ from those that the rollout began with.
+    var hasNewTrust: Bool {
+        guard let old = record.rollout?.tls?.trustHash, let new = seen.trustHash else {
+            return false
+        }
+        return old != new
+    }
+
+    /// The member has turned the operator away ever since it got new TLS settings.
+    func isLockedOutByUpdate(_ member: MemberView) -> Bool {
+        guard member.update == .probation || member.update == .rollingBack,
+            member.health == .denied, !member.observed.hasServed,
+            member.record.launch?.tls != member.record.lastGood?.tls,
+            let since = member.observed.failingSince
+        else { return false }
+        return elapsed(since: since) >= spec.healing.unhealthyAfter
+    }
+
+    func noteCertificates(_ findings: inout Findings) {
+        guard let value = seen.certificateHealth, value.status == .false else { return }
+        // While the last good set is valid, the cluster is as healthy as before.
+        let weight: Note.Weight = seen.certificateExpiry == nil ? .unmet : .degraded
+        findings.note(weight, value.reason, value.message)
+    }
+}
