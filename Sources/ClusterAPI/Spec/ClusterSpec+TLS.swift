@@ -78,7 +78,11 @@ extension ClusterSpec {
     /// Older releases race when they serve both schemes on one port, and then usually reject
     /// plaintext gRPC (etcd-io/etcd#15517).
     package func plaintextProblem(with version: EtcdVersion) -> String? {
-        guard case .etcd = engine, tls.isEnabled, tls.client.allowPlaintext else { return nil }
+        guard case .etcd(let stated, _, let image) = engine, tls.isEnabled,
+            tls.client.allowPlaintext
+        else { return nil }
+        // An image is not run to learn its version, and a stated `3.5` is read as 3.5.0.
+        if image != nil, stated == version.line, version.patch == 0 { return nil }
         let fixed = version < EtcdVersion(3, 5) ? EtcdVersion(3, 4, 25) : EtcdVersion(3, 5, 8)
         guard version < fixed else { return nil }
         return "etcd \(version) does not reliably serve plaintext and TLS clients on one port; "

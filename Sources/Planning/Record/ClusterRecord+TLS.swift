@@ -85,7 +85,7 @@ extension ClusterRecord {
             && members.allSatisfy(\.alwaysHasCertificates)
     }
 
-    /// Why members need a new rollout to `target` even if its spec is unchanged; nil if they do not.
+    /// Why members need a rollout to `target` even if its spec is unchanged; nil if they do not.
     func tlsChange(to target: ClusterSpec, trustHash: String?) -> String? {
         guard let trustHash, let wanted = rolloutTLS(to: target, trustHash: trustHash) else {
             return nil

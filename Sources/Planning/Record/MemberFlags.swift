@@ -107,21 +107,22 @@ package struct MemberFlags {
         guard spec.tls.isEnabled else { return [] }
         var names = ["peer-client-cert-auth"]
         if spec.tls.client.requireCertificate { names.append("client-cert-auth") }
-        // etcd resolves a peer's certificate names to check its IP address, which fails while a
-        // Pod's DNS record is new (etcd-io/etcd#8268).
-        if slot.domain != nil {
-            names.append("\(usesExperimentalPrefix ? "experimental-" : "")\(Self.skipPeerCheck)")
+        // etcd compares the source address of a peer's connection with its certificate. That fails
+        // while a Pod's DNS record is new (etcd-io/etcd#8268), and on one machine whenever the
+        // kernel picks another local address. The flag's name depends on the version.
+        if let prefix = prefixOfPeerCheckFlag ?? (slot.domain == nil ? nil : "experimental-") {
+            names.append("\(prefix)peer-skip-client-san-verification")
         }
         return names.map { ($0, "true") }
     }
 
-    private static let skipPeerCheck = "peer-skip-client-san-verification"
-
-    private var usesExperimentalPrefix: Bool {
-        guard case .etcd(let text?, _, _) = spec.engine,
-            let version = EtcdVersion(text) ?? EtcdVersion("\(text).0")
-        else { return true }
-        return version < EtcdVersion(3, 6)
+    /// Nil if the spec does not state the version of an upstream etcd.
+    private var prefixOfPeerCheckFlag: String? {
+        guard case .etcd(let stated, _, _) = spec.engine else { return "experimental-" }
+        guard let stated, let version = EtcdVersion(stated) ?? EtcdVersion("\(stated).0") else {
+            return nil
+        }
+        return version < EtcdVersion(3, 6) ? "experimental-" : ""
     }
 
     /// A member that joins must name all that are listed. Only its own name matters: for one that
