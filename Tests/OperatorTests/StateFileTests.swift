@@ -46,6 +46,22 @@ import Testing
         }
     }
 
+    @Test func `only a record with TLS or managed authentication gets the newer format`() throws {
+        var (secure, managed) = (record, record)
+        secure.accepted.spec.tls.mode = .auto
+        managed.accepted.spec.auth.enabled = false
+        var retiring = secure
+        retiring.applied = secure.accepted
+        retiring.accept(record.accepted)
+        #expect(retiring.retiringTLS?.mode == .auto)
+        let cases: [(ClusterRecord, Int)] = [(record, 3), (secure, 4), (managed, 4), (retiring, 4)]
+        for (value, number) in cases {
+            let bytes = StateFile.encode(value)
+            #expect(bytes.starts(with: "{\"format\":\(number),".utf8))
+            #expect(try StateFile.decode(ClusterRecord.self, from: bytes) == value)
+        }
+    }
+
     @Test(arguments: Seed.batch(20)) func `random bytes are no state file`(seed: Seed) {
         var generator = seed.generator()
         for _ in 0..<200 {

@@ -115,6 +115,7 @@ ENGINES = [{}, {"type": "embedded"}, {"type": "etcd"}, {"type": "x"}, {"embedded
            {"type": "etcd", "embedded": {}, "etcd": {"binary": "a/b"}},
            {"type": "embedded", "embedded": {"compatibility": "3.5"}},
            {"embedded": {"compatibility": "3.9"}}, {"embedded": {"compatibility": 3.5}}]
+SOURCES = [{}, {"directory": "/x"}, {"directory": "/y"}, {"directory": "/x", "secretName": "a"}]
 
 
 def some(fields):
@@ -148,6 +149,12 @@ SPEC = {
         "hashCheck": DURATIONS,
         "defragment": some({"schedule": SCHEDULES, "freeSpaceAbove": QUANTITIES,
                             "ratioAbove": [0, 1, 0.45, 1.5, -0.1, "0.5", True]})}),
+    "tls": some({
+        "mode": ["Disabled", "Auto", "Provided", "auto"], "rotateBefore": DURATIONS,
+        "client": some({"requireCertificate": [True, False], "allowPlaintext": [True, False]}),
+        "provided": some(dict.fromkeys(["server", "peer", "operator"], SOURCES))}),
+    "auth": some({"enabled": [True, False], "rootPassword": [{}, {"file": "/x"}]}),
+    "adopt": [{"endpoint": "http://a:1"}, {"endpoint": "HTTPS://a:1"}],
     "paused": [True, False, "true", 1],
     "deletionPolicy": ["Retain", "Delete", "retain"],
 }
