@@ -1,3 +1,4 @@
+package import Agent
 package import ClusterAPI
 package import Controller
 package import KubernetesAPI
@@ -5,6 +6,14 @@ package import Logging
 
 /// What the runtime of one cluster needs from the operator around it.
 package struct ClusterContext: Sendable {
+    package typealias AgentConnector =
+        @Sendable (
+            _ recipient: AgentRequest.Recipient,
+            _ podIP: String,
+            _ hostName: String,
+            _ credentials: AgentClient.Credentials
+        ) -> any AgentConnection
+
     package let name: ClusterName
     package let api: any APIServer
     /// The `ownerReferences` entry that names the EtcdCluster.
@@ -22,6 +31,20 @@ package struct ClusterContext: Sendable {
     package let logger: Logger
     /// The cached EtcdBackups that name the cluster.
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
+    /// The simulator replaces this and `sleep`.
+    package var connectAgent: AgentConnector = { recipient, podIP, hostName, credentials in
+        AgentClient(
+            podIP: podIP,
+            hostName: hostName,
+            podUID: recipient.podUID,
+            member: recipient.member,
+            credentials: credentials
+        )
+    }
+    /// Returns early if the task is canceled.
+    package var sleep: @Sendable (Duration) async -> Void = { duration in
+        _ = try? await Task.sleep(for: duration)
+    }
 
     package init(
         name: ClusterName,

@@ -69,13 +69,9 @@ extension PodRuntime {
         let key = "\(pod.uid) \(address) \(credentials.hashValue)"
         let known = entry(of: member)
         if known.agentKey == key { return known.agent }
-        let agent = AgentClient(
-            podIP: address,
-            hostName: "\(member).\(context.name.peerDomain)",
-            podUID: pod.uid,
-            member: member,
-            credentials: credentials
-        )
+        let recipient = AgentRequest.Recipient(member: member, podUID: pod.uid)
+        let hostName = "\(member).\(context.name.peerDomain)"
+        let agent = context.connectAgent(recipient, address, hostName, credentials)
         memory.withLock { state in
             state.members[member, default: Entry()].agent = agent
             state.members[member]?.agentKey = key

@@ -55,7 +55,7 @@ extension PodRuntime {
         while !Task.isCancelled, context.clocks.monotonicNow() < deadline {
             await inspect(member, in: record)
             if isReachable(member) || !entry(of: member).absence.isTransient { return }
-            try? await Task.sleep(for: .milliseconds(250))
+            await context.sleep(.milliseconds(250))
         }
     }
 

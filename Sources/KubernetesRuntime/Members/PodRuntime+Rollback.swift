@@ -44,7 +44,8 @@ extension PodRuntime {
         do throws(OperatorError) {
             if !pods.isEmpty { try await ensureSecret(record) }
             let check = rollbackCheck(record)
-            for (name, response) in await readTraces(from: pods) {
+            let responses = await readTraces(from: pods)
+            for (name, response) in responses.sorted(by: { $0.key < $1.key }) {
                 guard case .success(let report) = response, report.trace.stampedUID == record.uid
                 else { continue }
                 let why = check.evidence(from: name, epoch: report.epoch, copy: report.trace.copy)
