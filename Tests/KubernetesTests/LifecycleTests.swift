@@ -140,6 +140,16 @@ private final class LifecycleServer: APIServer {
         #expect(later.evidence(from: "db-0", epoch: 5, copy: nil) != nil)
     }
 
+    @Test func `a later incarnation reveals a record that was rolled back into a recovery`() {
+        var record = newRecord()
+        record.recovery = Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))
+        let check = RollbackCheck(record, epoch: 4, hasSentOrders: false)
+        #expect(check.evidence(from: "db-3", epoch: 3, copy: record) == nil)
+        var recovered = record
+        recovered.incarnation += 1
+        #expect(check.evidence(from: "db-3", epoch: 3, copy: recovered) != nil)
+    }
+
     @Test func `a rolled-back record is not acted on, nor loaded again`() async throws {
         let records = makeRecords()
         try await records.save(newRecord())

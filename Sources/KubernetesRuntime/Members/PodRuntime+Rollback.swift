@@ -23,6 +23,10 @@ package struct RollbackCheck {
         if seen > epoch || (seen == epoch && !hasSentOrders) {
             return "the agent of \(member) has received orders of epoch \(seen)"
         }
+        // Repeating a finished recovery would delete the data of the member that it built.
+        if let copy, copy.incarnation > record.incarnation {
+            return "the copy of \(member) has the later incarnation \(copy.incarnation)"
+        }
         // A recovery's seed is ahead of the record.
         guard let copy, record.recovery == nil, copy.nextOrdinal > record.nextOrdinal else {
             return nil
