@@ -101,6 +101,16 @@ private final class EvictionServer: APIServer {
         #expect(server.minAvailable == 2)
     }
 
+    @Test func `the raised budget counts a removed voter until its Pod is deleted`() async throws {
+        let runtime = await start()
+        _ = try await runtime.admitDisruption(of: "db-0", relyingOn: ["db-1", "db-2"])
+        var shrunk = record
+        let now = Timestamp(seconds: 0)
+        shrunk.members[0].departure = Departure(.scaledDown, "", at: now, unlistedAt: now)
+        await runtime.maintain(shrunk)
+        #expect(server.minAvailable == 3)
+    }
+
     @Test func `a disruption waits for an eviction that no cache shows yet`() async throws {
         let runtime = await start()
         server.edit("PodDisruptionBudget/db") { $0["status", "disruptedPods", "db-1"] = "now" }

@@ -93,7 +93,9 @@ extension PodRuntime {
 
     private func raisedBudget(_ record: ClusterRecord) -> Object {
         var budget = objects(record).disruptionBudget
-        budget["spec", "minAvailable"] = .integer(Int64(record.voters.count))
+        // A removed voter's Pod is still selected and ready for a moment, so it counts too.
+        let selected: Int = record.members.count { $0.isVoter }
+        budget["spec", "minAvailable"] = .integer(Int64(selected))
         budget["metadata", "annotations", Self.holdKey] = "true"
         return budget
     }
