@@ -80,6 +80,15 @@ import Testing
         #expect(absence(evidence) != nil)
     }
 
+    @Test func `a Ready node proves a member stopped only after a minute`() {
+        var evidence = launched()
+        evidence.lastNode = node(ready: true)
+        evidence.fencedFor = .seconds(59)
+        #expect(process(evidence) == .unreachable)
+        evidence.fencedFor = .seconds(60)
+        #expect(process(evidence) == ProcessState.none)
+    }
+
     @Test func `a terminating PVC is gone only while its member runs`() {
         var terminating = claim
         terminating["metadata", "deletionTimestamp"] = .string(createdAt.description)

@@ -25,6 +25,8 @@ package struct MemberEvidence: Sendable {
     package var agentError: String?
     /// How long the agent has failed to respond while its container runs.
     package var silentFor = Duration.zero
+    /// How long `isFenced` has held.
+    package var fencedFor = Duration.zero
 
     package var id: String?
     package var isLaunched = false
@@ -38,6 +40,8 @@ package struct MemberEvidence: Sendable {
     private static let shortDelay = Duration.seconds(15)
     /// The same for provisioning a volume, attaching it and pulling the image.
     private static let startDelay = Duration.seconds(300)
+    /// A node that is cut off stays Ready for up to 50 s, by Kubernetes' defaults.
+    private static let nodeGracePeriod = Duration.seconds(60)
 
     package init() {}
 
@@ -49,7 +53,7 @@ package struct MemberEvidence: Sendable {
             process.receivesClients = pod?.condition("Ready")["status"].stringValue == "True"
             return process
         }
-        let isStopped = isFenced || (isHibernating && pod == nil && readError == nil)
+        let isStopped = isProvenStopped || (isHibernating && pod == nil && readError == nil)
         return ProcessObservation(state: isStopped ? .none : .unreachable)
     }
 
@@ -70,12 +74,20 @@ package struct MemberEvidence: Sendable {
         return volume
     }
 
-    /// The agent is silent, the data is lost, and no process can be running on it.
+    /// The agent is silent, the data is lost, and nothing shows that a process may run on it.
     var isFenced: Bool {
         guard report == nil, readError == nil, isLaunched else { return false }
         if isDeclaredLost { return true }
         guard hasNoVolume, let lastNode else { return false }
         return lastNode.isNodeOutOfService || (pod == nil && lastNode.isNodeReady)
+    }
+
+    /// A force-deleted Pod goes on running on a node that has just been cut off. That is harmless
+    /// for a replacement, but a recovery must wait until the node would have turned NotReady.
+    private var isProvenStopped: Bool {
+        guard isFenced else { return false }
+        if isDeclaredLost || lastNode?.isNodeOutOfService == true { return true }
+        return fencedFor >= Self.nodeGracePeriod
     }
 
     var hasNoVolume: Bool { claim?.isClaimLost ?? true }

@@ -136,6 +136,8 @@ extension PodRuntime.Entry {
         let isSilent = found.report == nil && found.pod?.isContainerRunning == true
         silentSince = isSilent ? (silentSince ?? now) : nil
         evidence.silentFor = now - (silentSince ?? now)
+        fencedSince = found.isFenced ? (fencedSince ?? now) : nil
+        evidence.fencedFor = now - (fencedSince ?? now)
         process = evidence.process(at: now)
         volume = evidence.volume(at: wall)
         guard let report = found.report else { return }

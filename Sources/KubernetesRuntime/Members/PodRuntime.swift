@@ -23,6 +23,7 @@ package final class PodRuntime: Runtime, Volumes {
         var agent: (any AgentConnection)?
         var agentKey = ""
         var silentSince: Duration?
+        var fencedSince: Duration?
         /// From the agent's last response.
         var cursor: AgentReport.Cursor?
         var slowSyncTotal = 0
