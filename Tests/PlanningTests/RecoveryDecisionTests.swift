@@ -66,6 +66,26 @@ import Testing
         #expect(plan(seen).steps == [.abandonSurvivor(damage: nil)])
     }
 
+    @Test func `a snapshot is lost with the survivor's volume only on Kubernetes`() {
+        let salvaged = Recovery.Salvaged(snapshot: "s", hasHash: true, revision: 5, bump: 0)
+        let local = salvaging(failures: 0).lost(0).with { record in
+            record.recovery?.phase = .building
+            record.recovery?.salvaged = salvaged
+        }
+        #expect(plan(local).steps == [.buildSeed])
+        let inPods = local.with { record in
+            let slot = ClusterRecord.Slot(member: "orders-0", domain: "d.svc")
+            let id = record.members[0].id
+            record.members[0] = ClusterRecord.Member(
+                name: "orders-0",
+                ordinal: 0,
+                slot: slot,
+                id: id
+            )
+        }
+        #expect(plan(inPods).steps == [.abandonSurvivor(damage: nil)])
+    }
+
     @Test func `a survivor is abandoned after 60 failures, and only for another source`() {
         let abandon = [Step.abandonSurvivor(damage: "cannot snapshot its data: killed")]
         #expect(plan(salvaging(failures: 59)).steps == [.salvage])

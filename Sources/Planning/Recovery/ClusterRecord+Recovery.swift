@@ -43,6 +43,7 @@ extension ClusterRecord {
     package mutating func abandonSurvivor() {
         recovery?.phase = .stopping
         recovery?.source = nil
+        recovery?.salvaged = nil
         recovery?.failedSalvages = nil
         recovery?.lastFailure = nil
     }

@@ -103,6 +103,13 @@ extension ClusterView {
     }
 
     private func build(_ recovery: Recovery, _ findings: inout Findings) -> Proposal {
+        // On Kubernetes, the snapshot is on the survivor's volume.
+        if recovery.restore == nil, let survivor = member(recovery.source?.survivor ?? ""),
+            survivor.record.slot.domain != nil, survivor.directory == .gone
+        {
+            let why = "the snapshot was lost with the volume of \(survivor.name)"
+            return .act(.abandonSurvivor(damage: nil), because: why)
+        }
         // Clients are waiting. The backed-up changes stay in the store, and can be restored later.
         if let restore = recovery.restore, let salvaged = recovery.salvaged,
             RestoreOrigin(id: restore.id) == .dataLoss, let failure = recovery.lastFailure,
