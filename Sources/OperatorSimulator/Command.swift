@@ -1,5 +1,5 @@
 /// What an entry of a simulated member's log asks for.
-enum Command: Hashable {
+package enum Command: Hashable {
     /// A leader's first entry.
     case nothing
     case put(key: String, value: String)
@@ -53,22 +53,22 @@ extension Command {
 }
 
 /// Who belongs to a simulated cluster, as one member has applied it.
-struct Roster: Hashable {
-    struct Member: Hashable {
-        let id: UInt64
-        var name: String
-        let url: String
-        var isLearner: Bool
+package struct Roster: Hashable {
+    package struct Member: Hashable {
+        package let id: UInt64
+        package var name: String
+        package let url: String
+        package var isLearner: Bool
     }
 
     /// In the order of their ids, as etcd lists them.
-    private(set) var members: [Member] = []
-    private(set) var removed: Set<UInt64> = []
+    package private(set) var members: [Member] = []
+    package private(set) var removed: Set<UInt64> = []
 
-    var voters: [Member] { members.filter { !$0.isLearner } }
-    var quorum: Int { voters.count / 2 + 1 }
+    package var voters: [Member] { members.filter { !$0.isLearner } }
+    package var quorum: Int { voters.count / 2 + 1 }
 
-    func member(_ id: UInt64) -> Member? {
+    package func member(_ id: UInt64) -> Member? {
         members.first { $0.id == id }
     }
 

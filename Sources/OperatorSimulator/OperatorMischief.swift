@@ -124,7 +124,7 @@ final class OperatorMischief {
             guard let victim = member(&generator), victim.replica != nil,
                 world.withoutDatabase.isEmpty
             else { return false }
-            return (try? world.disk.remove(victim.data + OperatorWorld.database)) != nil
+            return (try? world.disk.remove(victim.data + SimulatedProcess.database)) != nil
         case .lostMount:
             world.hiddenFolder = world.membersFolder
             return forWhile(1...200, &generator) { world.hiddenFolder = nil }

@@ -33,10 +33,7 @@ final class OperatorRun: @unchecked Sendable {  // because one thread drives the
     var cluster: ClusterDirectory?
     /// So many changes of the disk until it dies in the next.
     var changesLeft: Int?
-    /// Who waits for the next pass.
-    private var sleeper: CheckedContinuation<Void, Never>?
-    private var isRung = false
-    private var naps = 0
+    private let sleeper = Sleeper()
 
     init(number: Int) { self.number = number }
 
@@ -49,28 +46,9 @@ final class OperatorRun: @unchecked Sendable {  // because one thread drives the
     }
 
     /// Something happened that the next pass should not wait for.
-    func ring() {
-        guard let sleeper else {
-            isRung = true
-            return
-        }
-        self.sleeper = nil
-        sleeper.resume()
-    }
+    func ring() { sleeper.ring() }
 
     func sleep(_ micros: Int, on stage: Stage) async {
-        if isRung || isDead {
-            isRung = false
-            return
-        }
-        naps += 1
-        let nap = naps
-        await withCheckedContinuation { continuation in
-            sleeper = continuation
-            stage.plan(in: micros) { [weak self] in
-                if let self, self.naps == nap { self.ring() }
-            }
-        }
-        isRung = false
+        if !isDead { await sleeper.sleep(micros, on: stage) }
     }
 }

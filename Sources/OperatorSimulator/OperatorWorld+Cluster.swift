@@ -59,7 +59,9 @@ extension OperatorWorld {
 
     /// Members of the operator's that run on a database that was deleted.
     var withoutDatabase: [SimulatedProcess] {
-        processes.filter { $0.parent > 0 && $0.replica != nil && !exists($0.data + Self.database) }
+        processes.filter {
+            $0.parent > 0 && $0.replica != nil && !exists($0.data + SimulatedProcess.database)
+        }
     }
 
     var rottenCount: Int {

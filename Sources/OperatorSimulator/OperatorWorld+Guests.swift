@@ -5,9 +5,6 @@ import SimulationKit
 /// A cluster that somebody else has started, for the operator to take over. Its owner starts again
 /// what ends, as people do, until a member has left.
 extension OperatorWorld {
-    /// What a member says that ends because it is off the list.
-    static let farewell = "the member has been permanently removed from the cluster"
-
     static func guestURL(_ number: Int) -> String { "http://127.0.0.1:\(2_379 + 100 * number)" }
 
     private static func guestPeerURL(_ number: Int) -> String {

@@ -63,7 +63,7 @@ extension OperatorWorld {
         // Another holder's lock would go when this is released again.
         process.lock = nil
         if !lastWords.isEmpty, process.parent > 0 { write(lastWords, of: process) }
-        if lastWords == Self.farewell { guests[process.data] = nil }
+        if lastWords == SimulatedProcess.farewell { guests[process.data] = nil }
         guard let run, run.held[process.data] == process.id else { return }
         run.held[process.data] = nil
         let isChild = process.parent == run.number

@@ -23,10 +23,6 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// Processes that the operator has started and that are no members.
     private var helpers: [OperatorRun] = []
     var lastProcess: Int32 = 100
-    /// Who waits for an answer.
-    private var naps: [Int: CheckedContinuation<Void, Never>] = [:]
-    private var napCount = 0
-    private var isClosed = false
     private var lastRecord = FileMemo<ClusterRecord>()
     private var lastStatus = FileMemo<ClusterStatus>()
     private var isRestartDue = false
@@ -94,11 +90,6 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         for folder in DeclaredSettings.allDisks { try? disk.createDirectory(folder) }
     }
 
-    func note(_ kind: Trace.Kind, _ text: @autoclosure () -> String) {
-        let words = text()
-        stage.note(kind, -1, fingerprint(words)) { words }
-    }
-
     // MARK: - Time
 
     func monotonic(_ micros: Int) -> Duration { .seconds(1_000) + .microseconds(micros) }
@@ -120,13 +111,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     func delayOfAnswer() -> Int { stage.generator.within(delays) }
 
     func sleep(_ micros: Int) async {
-        if isClosed { return }
-        napCount += 1
-        let nap = napCount
-        await withCheckedContinuation { continuation in
-            naps[nap] = continuation
-            stage.plan(in: micros) { [unowned self] in naps.removeValue(forKey: nap)?.resume() }
-        }
+        await stagehand.sleep(micros, on: stage)
     }
 
     /// Lets time pass until the condition holds; false when it did not in time.
@@ -207,8 +192,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         let members = SimulatedMembers(self, next)
         let tools = SimulatedTools(
             disk: SimulatedDisk(self, next),
-            checker: checker,
-            mistake: options.mistake
+            mistake: options.mistake,
+            willRestore: { [checker] in checker.makes($0, with: $1) }
         )
         let cluster = directory.cluster(Self.name)
         next.cluster = cluster
@@ -264,14 +249,14 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     private func decide(_ seen: Observation) -> Plan {
         if options.mistake == .clearsLeftovers, seen.record == .absent { clearLeftovers() }
         if options.mistake == .putsAwayEarly { putAwayEarly(seen) }
-        let seen = isFull ? withBackup(seen) : seen
+        let seen = isFull ? seen.withInventedBackup : seen
         var plan = Planning.plan(seen)
         if let mistake = options.mistake {
             let facts = plan.facts
             plan = mistake.plan(seen)
             plan.facts = facts
         }
-        // The backup that `withBackup` invents has no store to run jobs on.
+        // The invented backup has no store to run jobs on.
         plan.jobs.removeAll { $0.kind != .fetching }
         checker.decides(plan, seen)
         if !plan.steps.isEmpty {
@@ -279,27 +264,6 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             note(.ask, "\(steps): \(plan.reason)")
         }
         return plan
-    }
-
-    /// No spec of this world names a store. While the volume is full there is a backup all the
-    /// same, of a moment ago, so that the trash may go.
-    private func withBackup(_ seen: Observation) -> Observation {
-        guard case .read(let record) = seen.record, VoterSet(seen).isFullyHealthy else {
-            return seen
-        }
-        var seen = seen
-        let last = BackupObservation.Summary(
-            name: "full",
-            time: seen.now.wall,
-            revision: 1,
-            size: 1,
-            incarnation: record.incarnation,
-            generation: .max
-        )
-        seen.backups = BackupObservation(store: "/backups")
-        seen.backups?.last = last
-        seen.backups?.looked = last.time
-        return seen
     }
 
     /// The mistake of that name: who leaves is forgotten before the others know it.
@@ -349,11 +313,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// Ends everything, so that no task is left waiting.
     func close() {
         operatorDies("at the end of the run")
-        isClosed = true
         for process in processes { end(process, .signal(9)) }
-        for nap in naps.values { nap.resume() }
-        naps = [:]
-        stagehand.drain()
+        stagehand.close()
     }
 
     /// A user's word.
@@ -449,9 +410,4 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         let tear = stage.generator.pick([MemoryDisk.Tear.nothing, .sectors, .bytes])
         disk = disk.afterPowerLoss(seed: stage.generator.next(), tear: tear)
     }
-}
-
-/// FNV-1a of a text, for the digest.
-private func fingerprint(_ text: String) -> UInt64 {
-    text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 }
 }

@@ -1,16 +1,16 @@
 import EtcdProto
 import Raft
-import Storage
+package import Storage
 import StorageDoubles
 import SwiftProtobuf
 
 /// A simulated member while it runs: a real write-ahead log on the world's disk, and all that
-/// follows from it. What it does with others is `OperatorWorld+Consensus`.
-final class Replica {
+/// follows from it. What it does with others is `MemberWorld+Consensus`.
+package final class Replica {
     /// Everything that can be known of a log.
-    struct Story {
-        var roster = Roster()
-        var store: [String: String] = [:]
+    package struct Story {
+        package var roster = Roster()
+        package var store: [String: String] = [:]
         var revision: Int64 = 1
 
         mutating func apply(_ command: Command) {
@@ -25,19 +25,19 @@ final class Replica {
         }
     }
 
-    let id: UInt64
-    let clusterID: UInt64
-    let data: String
+    package let id: UInt64
+    package let clusterID: UInt64
+    package let data: String
     private let wal: WAL
     /// From index 1 on.
     private(set) var log: [Entry]
     private(set) var state: HardState
-    private(set) var applied = 0
-    private(set) var story = Story()
+    package private(set) var applied = 0
+    package private(set) var story = Story()
     /// Whom it follows; its own id when it leads, 0 when it knows nobody.
-    var leader: UInt64 = 0
+    package var leader: UInt64 = 0
     /// When it heard of the leader last, in microseconds.
-    var heardAt = 0
+    package var heardAt = 0
     /// Rounds in a row in which too few answered.
     var missed = 0
     /// Its database differs from what its log says.
@@ -47,7 +47,7 @@ final class Replica {
 
     static let segmentSize: Int64 = 4 << 20
 
-    static func folder(_ data: String) -> String { data + "/member/wal" }
+    package static func folder(_ data: String) -> String { data + "/member/wal" }
 
     /// Makes the log of a member that begins with these commands, all of them committed.
     static func create(
@@ -91,7 +91,7 @@ final class Replica {
     }
 
     /// Reads what a member left.
-    init(_ data: String, on disk: any Disk) throws(WALError) {
+    package init(_ data: String, on disk: any Disk) throws(WALError) {
         let (wal, contents) = try WAL.open(
             on: disk,
             directory: Replica.folder(data),
@@ -116,15 +116,18 @@ final class Replica {
     }
 
     /// A log at rest, all of it taken for committed.
-    struct Log {
-        let clusterID: UInt64
+    package struct Log {
+        package let memberID: UInt64
+        package let clusterID: UInt64
         let lastTerm: Term
         let lastIndex: Int
-        private(set) var story = Story()
+        package private(set) var story = Story()
 
-        init(_ data: String, on disk: any Disk) throws(WALError) {
+        package init(_ data: String, on disk: any Disk) throws(WALError) {
             let contents = try WAL.read(on: disk, directory: Replica.folder(data))
-            clusterID = Replica.owner(contents.metadata)?.cluster ?? 0
+            let owner = Replica.owner(contents.metadata)
+            memberID = owner?.member ?? 0
+            clusterID = owner?.cluster ?? 0
             lastTerm = contents.entries.last?.term ?? .zero
             lastIndex = contents.entries.count
             for entry in contents.entries { story.apply(Command(entry.data)) }
@@ -135,9 +138,9 @@ final class Replica {
     var lastTerm: Term { log.last?.term ?? .zero }
     var term: Term { state.term }
     var commit: Int { Int(state.commit.rawValue) }
-    var roster: Roster { story.roster }
-    var isLeader: Bool { leader == id }
-    var isLearner: Bool { roster.member(id)?.isLearner ?? true }
+    package var roster: Roster { story.roster }
+    package var isLeader: Bool { leader == id }
+    package var isLearner: Bool { roster.member(id)?.isLearner ?? true }
     /// Commands that are not committed yet.
     var pending: [Command] { log[commit...].map { Command($0.data) } }
 
@@ -204,5 +207,5 @@ final class Replica {
         return hash
     }
 
-    func close() { wal.close() }
+    package func close() { wal.close() }
 }

@@ -33,8 +33,8 @@ struct SimulatedBackups: BackupWork {
         let disk = SimulatedDisk(world, process)
         let tools = SimulatedTools(
             disk: disk,
-            checker: world.checker,
-            mistake: world.options.mistake
+            mistake: world.options.mistake,
+            willRestore: { [checker = world.checker] in checker.makes($0, with: $1) }
         )
         let job = RestoreJob(
             of: OperatorWorld.name,

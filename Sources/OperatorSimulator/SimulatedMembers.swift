@@ -65,15 +65,9 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         if isServing != world.lies.contains(process.data) {
             probe = Probe(world.alarms.isEmpty ? .serving : .servingWithAlarm)
         }
-        probe.clusterID = String(replica.clusterID, radix: 16)
-        probe.memberID = EtcdMemberID(replica.id)
-        probe.leaderID = replica.leader == 0 ? nil : EtcdMemberID(replica.leader)
-        probe.revision = replica.story.revision
+        replica.describe(in: &probe)
         probe.dbSize = world.sizes[process.data] ?? OperatorWorld.usualSize
         probe.dbSizeInUse = OperatorWorld.usualSize
-        probe.version = "3.5.0"
-        probe.isLearner = replica.isLearner
-        probe.appliedIndex = UInt64(replica.applied)
         if probe.verdict == .noLeader {
             return MemberLook(probe: probe, leaderlessList: world.list(of: replica))
         }
@@ -97,15 +91,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         through url: String
     ) async throws(MemberError) -> EtcdMemberID {
         let id = try await mutate(url) { (leader) throws(MemberError) in
-            try world.mayReconfigure(leader)
-            if leader.roster.members.contains(where: { $0.url == peerURL }) {
-                throw MemberError(.refused, "etcdserver: Peer URLs already exists")
-            }
-            if leader.roster.members.contains(where: \.isLearner) {
-                throw MemberError(.refused, "etcdserver: too many learner members in cluster")
-            }
-            let id = world.stage.generator.next() | 1
-            try commit(.add(id, url: peerURL, isLearner: true), leader)
+            let id = try world.addLearner(peerURL: peerURL, on: leader)
             world.checker.adds()
             return id
         }
@@ -114,45 +100,23 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 
     func remove(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
         try await mutate(url) { (leader) throws(MemberError) in
-            try world.mayReconfigure(leader)
-            guard let number = id.number, let member = leader.roster.member(number)
-            else { throw MemberError(.notFound, "etcdserver: member not found") }
-            let others = leader.roster.voters.filter { $0.id != number }
-            let healthy = others.count { world.answers($0, to: leader) }
-            if !member.isLearner, healthy < others.count / 2 + 1 {
-                throw MemberError(.notYet, "etcdserver: unhealthy cluster")
-            }
+            let member = try world.memberToRemove(id, on: leader)
             world.checker.removes(member, from: leader, run)
-            try commit(.remove(number), leader)
+            try world.commit(.remove(member.id), on: leader)
         }
     }
 
     func promote(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
         try await mutate(url) { (leader) throws(MemberError) in
-            try world.mayReconfigure(leader)
-            guard let number = id.number, let member = leader.roster.member(number)
-            else { throw MemberError(.notFound, "etcdserver: member not found") }
-            guard member.isLearner else {
-                throw MemberError(.alreadyDone, "etcdserver: can only promote a learner member")
-            }
-            guard let replica = world.partner(member, of: leader),
-                replica.lastIndex * 10 >= leader.lastIndex * 9
-            else {
-                let why = "etcdserver: can only promote a learner member which is in sync"
-                throw MemberError(.notYet, why)
-            }
-            try commit(.promote(number), leader)
+            try world.promote(id, on: leader)
         }
     }
 
     func moveLeader(to id: EtcdMemberID, from leader: String) async throws(MemberError) {
         try await mutate(leader) { (replica) throws(MemberError) in
-            guard let number = id.number, let heir = replica.roster.member(number),
-                let next = world.partner(heir, of: replica)
-            else { throw MemberError(.notYet, "etcdserver: bad leader transferee") }
+            let next = try world.transferee(id, of: replica)
             if replica.isLeader { world.checker.deposes(replica, run) }
-            _ = world.spread(replica)
-            world.campaign(next, isForced: true)
+            world.transferLeadership(from: replica, to: next)
         }
     }
 
@@ -162,25 +126,13 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         isUnmanaged: Bool
     ) async throws(MemberError) -> HashComparison.Answer {
         await world.delay()
-        let replica = try voter(url)
-        guard let hash = replica.hash(at: revision) else {
-            throw MemberError(.notYet, "mvcc: required revision is a future revision")
-        }
-        return HashComparison.Answer(hash: hash, compactRevision: 0)
+        return try voter(url).hashAnswer(at: revision)
     }
 
     func currentRevision(of url: String) async throws(MemberError) -> Int64 {
         try await mutate(url, isAside: true) { (leader) throws(MemberError) in
-            try commit(.nothing, leader)
-            let replica = try voter(url)
-            // The request has time for some heartbeats.
-            for _ in 0..<10 where replica.applied < leader.commit && leader.isLeader {
-                world.spread(leader)
-            }
-            guard replica.applied >= leader.commit else {
-                throw MemberError(.unclear, "etcdserver: request timed out")
-            }
-            return replica.story.revision
+            try world.commit(.nothing, on: leader)
+            return try world.currentRevision(of: voter(url), following: leader)
         }
     }
 
@@ -217,7 +169,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 
     func settle(through url: String) async throws(MemberError) {
         try await mutate(url, isAside: true) { (leader) throws(MemberError) in
-            try commit(.nothing, leader)
+            try world.commit(.nothing, on: leader)
         }
     }
 
@@ -253,31 +205,14 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         if run.isDead { throw MemberError(.unclear, "the operator is no more") }
         return result
     }
-
-    private func commit(_ command: Command, _ leader: Replica) throws(MemberError) {
-        guard world.propose(command, to: leader) else {
-            throw MemberError(.unclear, "etcdserver: request timed out")
-        }
-    }
 }
 
 extension OperatorWorld {
     /// The members as one of them knows them.
     fileprivate func list(of replica: Replica) -> MemberList {
-        MemberList(
-            clusterID: String(replica.clusterID, radix: 16),
-            entries: replica.roster.members.map { member in
-                let client =
-                    visitors.first { $0.url == member.url && !member.name.isEmpty }?.clientURL
-                    ?? processes.first { $0.peerURL == member.url }?.clientURL
-                return MemberList.Entry(
-                    id: EtcdMemberID(member.id),
-                    name: member.name,
-                    isLearner: member.isLearner,
-                    peerURLs: [member.url],
-                    clientURLs: [client].compactMap { $0 }
-                )
-            }
-        )
+        replica.memberList { member in
+            visitors.first { $0.url == member.url && !member.name.isEmpty }?.clientURL
+                ?? processes.first { $0.peerURL == member.url }?.clientURL
+        }
     }
 }

@@ -2,13 +2,21 @@ import Storage
 import StorageDoubles
 
 /// A process of the world that runs a member's program.
-final class SimulatedProcess {
-    let id: Int32
+package final class SimulatedProcess {
+    /// What a member logs when it exits because it was removed.
+    static let farewell = "the member has been permanently removed from the cluster"
+    /// Where a member has its database, below its data directory.
+    static let database = "/member/store/data.mdb"
+
+    package let id: Int32
     let data: String
     /// The flags, by name.
-    let flags: [String: String]
+    package let flags: [String: String]
+    package let name: String
+    package let clientURL: String
+    let peerURL: String
     /// In microseconds.
-    let since: Int
+    package let since: Int
     /// The run of the operator that started it; 0: somebody else did.
     let parent: Int
     /// It is in no process table that the operator sees, as in another container.
@@ -16,14 +24,14 @@ final class SimulatedProcess {
     /// It was sent SIGSTOP.
     var isStopped = false
     /// When it was sent SIGTERM.
-    var terminatedAt: Int?
+    package var terminatedAt: Int?
     /// It rewrites its database until then.
     var busyUntil = 0
     var lock: (any DiskLock)?
     /// Nil until it has read its log.
-    var replica: Replica?
+    package var replica: Replica?
 
-    init(
+    package init(
         id: Int32,
         data: String,
         _ arguments: [String],
@@ -42,6 +50,10 @@ final class SimulatedProcess {
             if parts.count == 2 { flags[String(parts[0])] = String(parts[1]) }
         }
         self.flags = flags
+        name = flags["name"] ?? ""
+        // In a Pod, a member listens on the wildcard address.
+        clientURL = flags["advertise-client-urls"] ?? flags["listen-client-urls"] ?? ""
+        peerURL = flags["initial-advertise-peer-urls"] ?? flags["listen-peer-urls"] ?? ""
     }
 
     /// Milliseconds.
@@ -49,9 +61,6 @@ final class SimulatedProcess {
     var timeout: Int { flags["election-timeout"].flatMap { Int($0) } ?? 0 }
     /// Of whose kind its data is.
     var engine: String { flags["compatibility"] == nil ? "etcd" : "embedded" }
-    var name: String { flags["name"] ?? "" }
-    var clientURL: String { flags["listen-client-urls"] ?? "" }
-    var peerURL: String { flags["listen-peer-urls"] ?? "" }
 
     /// `--initial-cluster`, in its order.
     var initialCluster: [(name: String, url: String)] {

@@ -1,37 +1,47 @@
-import ClusterAPI
-import Controller
-import Machine
-import Planning
+package import ClusterAPI
+package import Controller
+package import Machine
+package import Planning
 import Raft
-import SimulationKit
-import Storage
-import StorageDoubles
+package import SimulationKit
+package import Storage
 
 /// The programs that work on data at rest, and where programs come from.
-struct SimulatedTools: RecoveryTools, ProgramStore {
-    let disk: SimulatedDisk
-    let checker: OperatorChecker
-    let mistake: OperatorMistake?
+package struct SimulatedTools: RecoveryTools, ProgramStore {
+    private let disk: any Disk
+    private let mistake: OperatorMistake?
+    private let willRestore: @Sendable (UInt64, [Command]) -> Void
 
-    var embeddedPath: String { "/bin/etcd-member" }
+    /// - Parameter willRestore: Takes the new cluster's ID and the puts of its snapshot.
+    package init(
+        disk: any Disk,
+        mistake: OperatorMistake?,
+        willRestore: @escaping @Sendable (UInt64, [Command]) -> Void
+    ) {
+        self.disk = disk
+        self.mistake = mistake
+        self.willRestore = willRestore
+    }
 
-    func version(of source: String) async throws(OperatorError) -> EtcdVersion {
+    package var embeddedPath: String { "/bin/etcd-member" }
+
+    package func version(of source: String) async throws(OperatorError) -> EtcdVersion {
         let isNew = source.hasSuffix(DeclaredSettings.refused) && mistake != .trustsPrograms
         return EtcdVersion(3, isNew ? 7 : 5, 33)
     }
 
-    func pin(_ source: String) throws(OperatorError) -> PinnedBinary {
+    package func pin(_ source: String) throws(OperatorError) -> PinnedBinary {
         let name = source.split(separator: "/").last ?? ""
         return PinnedBinary(program: "\(name)-0/\(name)", sha256: source)
     }
 
-    func path(of pinned: PinnedBinary, from source: String) throws(OperatorError)
+    package func path(of pinned: PinnedBinary, from source: String) throws(OperatorError)
         -> String
     {
         "/state/bin/\(pinned.program)"
     }
 
-    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+    package func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
         do throws(WALError) {
             let commands = try commands(in: copy.data)
             let snapshot = SimulatedSnapshot(commands)
@@ -60,7 +70,7 @@ struct SimulatedTools: RecoveryTools, ProgramStore {
         return kept.map { Command($0.data) }
     }
 
-    func restore(_ member: FirstMember) async throws(OperatorError) {
+    package func restore(_ member: FirstMember) async throws(OperatorError) {
         let identity = ExpectedIdentity(peerURLs: [member.peerURL], token: member.token)
         guard let id = identity.memberIDs[0].number,
             let clusterID = UInt64(identity.clusterID, radix: 16)
@@ -80,7 +90,7 @@ struct SimulatedTools: RecoveryTools, ProgramStore {
         let commands: [Command] =
             [.add(id, url: member.peerURL, isLearner: false), .name(id, member.name)] + written
             + [.begin(revision: member.salvaged.revision + bump)]
-        checker.makes(clusterID, with: puts)
+        willRestore(clusterID, puts)
         do throws(WALError) {
             try Replica.create(
                 member.data,

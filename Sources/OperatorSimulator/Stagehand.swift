@@ -1,19 +1,46 @@
-import SimulationKit
+package import SimulationKit
 
 /// Runs all asynchronous work of a world on the thread that drives it, in the order in which it
 /// became ready: so that the operator's own tasks are as deterministic as everything else.
-final class Stagehand: TaskExecutor, @unchecked Sendable {  // because one thread drives the world
+package final class Stagehand: TaskExecutor, @unchecked Sendable {  // one thread drives the world
     private var jobs: [UnownedJob] = []
+    /// The sleeping tasks, by the order in which they began to sleep.
+    private var sleeping: [Int: CheckedContinuation<Void, Never>] = [:]
+    private var sleepCount = 0
+    private var isClosed = false
 
-    func enqueue(_ job: consuming ExecutorJob) {
+    package init() {}
+
+    package func enqueue(_ job: consuming ExecutorJob) {
         jobs.append(UnownedJob(job))
     }
 
     /// Works until everybody waits for something that only time will bring.
-    func drain() {
+    package func drain() {
         while !jobs.isEmpty {
             let job = jobs.removeFirst()
             unsafe job.runSynchronously(on: asUnownedTaskExecutor())
         }
+    }
+
+    package func sleep(_ micros: Int, on stage: Stage) async {
+        if isClosed { return }
+        sleepCount += 1
+        let number = sleepCount
+        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+            sleeping[number] = continuation
+            stage.plan(in: micros) { [unowned self] in wake(number) }
+        }
+    }
+
+    /// Ends every sleep, now and later, so that the tasks can finish.
+    package func close() {
+        isClosed = true
+        for number in sleeping.keys.sorted() { wake(number) }
+        drain()
+    }
+
+    private func wake(_ number: Int) {
+        sleeping.removeValue(forKey: number)?.resume()
     }
 }

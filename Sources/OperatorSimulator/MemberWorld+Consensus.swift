@@ -4,22 +4,16 @@ import Planning
 import Raft
 import SimulationKit
 import Storage
-import StorageDoubles
+
+/// After so many microseconds without a leader, a member campaigns.
+private let patience = 1_500_000
 
 // Consensus of simulated members, by whole rounds: terms, votes and logs are as in Raft, and on the
 // disk; messages arrive at once or not at all.
-extension OperatorWorld {
-    private static let tick = 500_000
-    /// After so long without a leader a member looks for another.
-    private static let patience = 1_500_000
-
-    /// Members go on as long as the world does.
-    func beginBeating() {
-        stage.plan(in: Self.tick) { [unowned self] in
-            for process in processes.sorted(by: { $0.data < $1.data }) { beat(process) }
-            checker.notices()
-            beginBeating()
-        }
+extension MemberWorld {
+    /// Lets every member send its heartbeats or campaign. Call it every 500 ms.
+    package func tickMembers() {
+        for process in processes.sorted(by: { $0.data < $1.data }) { beat(process) }
     }
 
     private func beat(_ process: SimulatedProcess) {
@@ -28,7 +22,7 @@ extension OperatorWorld {
             let heard = spread(replica)
             replica.missed = heard < replica.roster.quorum ? replica.missed + 1 : 0
             if replica.missed > 2, replica.isLeader { replica.leader = 0 }
-        } else if stage.now - replica.heardAt > Self.patience + stage.generator.below(2_000_000) {
+        } else if stage.now - replica.heardAt > patience + stage.generator.below(2_000_000) {
             // Only who campaigns forgets its leader, as in etcd's raft.
             if !replica.isLearner { replica.leader = 0 }
             campaign(replica)
@@ -48,11 +42,10 @@ extension OperatorWorld {
 
     /// The running process of a member, if it and another hear each other.
     func partner(_ member: Roster.Member, of other: Replica) -> Replica? {
-        guard !cutOff.contains(other.data), let process = process(of: other), !process.isStopped
-        else { return nil }
+        guard let process = process(of: other), !process.isStopped else { return nil }
         let found = processes.first { $0.peerURL == member.url && $0.active != nil }
         guard let replica = found?.active, replica.clusterID == other.clusterID,
-            !cutOff.contains(replica.data)
+            areConnected(other.data, replica.data)
         else { return nil }
         return replica.id == member.id ? replica : nil
     }
@@ -62,7 +55,7 @@ extension OperatorWorld {
     }
 
     /// Whom a member follows, if it can be reached.
-    func leader(of replica: Replica) -> Replica? {
+    package func leader(of replica: Replica) -> Replica? {
         if replica.isLeader { return replica }
         guard replica.leader != 0 else { return nil }
         let found = processes.compactMap(\.active).first { other in
@@ -76,7 +69,7 @@ extension OperatorWorld {
 
     /// A quorum confirms the leader that a member follows, and that has something decided in its
     /// own term: before that it answers no linearizable read.
-    func confirms(_ replica: Replica) -> Bool {
+    package func confirms(_ replica: Replica) -> Bool {
         guard let leader = leader(of: replica), leader.commit > 0,
             leader.log[leader.commit - 1].term == leader.term
         else { return false }
@@ -124,7 +117,7 @@ extension OperatorWorld {
     /// The others will not have it any more.
     private func expel(_ replica: Replica) {
         guard let process = process(of: replica) else { return }
-        end(process, .code(66), Self.farewell)
+        end(process, .code(66), SimulatedProcess.farewell)
     }
 
     /// A round of a leader: who hears it takes what it lacks. Returns how many voters heard it.
@@ -163,7 +156,7 @@ extension OperatorWorld {
             peer.leader = leader.id
             peer.heardAt = stage.now
             heard += isVoter ? 1 : 0
-            if stage.generator.chance(options.lag) { continue }
+            if stage.generator.chance(lag) { continue }
             guard catchUp(peer, with: leader) else { continue }
             matching += isVoter ? 1 : 0
             peer.commit(to: min(leader.commit, peer.lastIndex))
@@ -195,7 +188,7 @@ extension OperatorWorld {
     }
 
     /// True when it is committed; else nobody knows.
-    func propose(_ command: Command, to leader: Replica) -> Bool {
+    package func propose(_ command: Command, to leader: Replica) -> Bool {
         guard survives(leader, { () throws(WALError) in try leader.append(command) }) else {
             return false
         }
@@ -232,7 +225,7 @@ extension OperatorWorld {
             (candidate.lastTerm, candidate.lastIndex) < (peer.lastTerm, peer.lastIndex)
         }
         let willing = peers.filter { peer in
-            let hears = peer.leader != 0 && stage.now - peer.heardAt < Self.patience
+            let hears = peer.leader != 0 && stage.now - peer.heardAt < patience
             return !isBehind(peer) && (isForced || !hears)
         }
         guard willing.count + 1 >= candidate.roster.quorum else { return }
@@ -273,130 +266,5 @@ extension OperatorWorld {
         {
             expel(replica)
         }
-    }
-
-    // MARK: - Starting
-
-    /// What a member's program does first.
-    func boot(_ process: SimulatedProcess) {
-        let data = process.data
-        // A file system that is lost between the operator's last look and this moment: nobody but
-        // the member could notice, and it is taken to do so.
-        if isHidden(data) { return end(process, .code(73), "no such file or directory") }
-        if isUnreadable(data) { return end(process, .code(74), "input/output error") }
-        if isFull { return end(process, .code(76), "no space left on device") }
-        if strangePorts.contains(where: process.listens) {
-            return end(process, .code(69), "bind: address already in use")
-        }
-        do {
-            // Nobody begins a member by hand in a place that was empty by then.
-            if process.parent == 0, try disk.status(Replica.folder(data)) == nil {
-                return end(process, .code(1), "there is no log")
-            }
-            try disk.createDirectory(data + "/member")
-            process.lock = try disk.lock(data + "/member/lock")
-            if process.flags[DeclaredSettings.nonsense] != nil {
-                let name = DeclaredSettings.nonsense
-                return end(process, .code(64), "flag provided but not defined: -\(name)")
-            }
-            if try RetiredStamp.read(fromDataDirectory: data, on: disk) != nil {
-                return end(process, .code(67), "the directory is retired")
-            }
-            let hasLog = try disk.status(Replica.folder(data)) != nil
-            if !hasLog, try !begin(process) { return }
-            guard try readsData(process) else {
-                return end(process, .code(66), "the data is of another kind")
-            }
-            try makeDatabase(data)
-            let replica = try Replica(data, on: disk)
-            replica.isRotten = try disk.status(data + "/member/rot") != nil
-            replica.heardAt = stage.now
-            process.replica = replica
-            checker.runs(replica)
-        } catch let error as WALError {
-            let isDamage = if case .disk = error { false } else { true }
-            end(process, .code(isDamage ? 65 : 74), "\(error)")
-        } catch let error as DiskError {
-            end(process, .code(error.kind == .locked ? 75 : 74), "\(error)")
-        } catch {
-            fatalError("unexpected error while starting a simulated member: \(error)")
-        }
-    }
-
-    /// Where a member has its database, below its data directory.
-    static let database = "/member/store/data.mdb"
-
-    /// It holds nothing: a simulated member has everything in its log.
-    private func makeDatabase(_ data: String) throws(DiskError) {
-        guard try disk.status(data + Self.database) == nil else { return }
-        try disk.createDirectory(Path.parent(of: data + Self.database))
-        try disk.replace(data + Self.database, with: [])
-    }
-
-    /// No engine reads the other's data. What a restore has made is of the engine that it is for.
-    private func readsData(_ process: SimulatedProcess) throws(DiskError) -> Bool {
-        let mark = process.data + "/member/engine"
-        guard try disk.status(mark) != nil else {
-            try disk.replace(mark, with: Array(process.engine.utf8))
-            return true
-        }
-        let owner = String(decoding: try disk.read(mark), as: UTF8.self)
-        if owner == process.engine { return true }
-        // Whoever starts a copy by hand may take the wrong program.
-        if process.parent > 0 { checker.mixesEngines(process, owner) }
-        return false
-    }
-
-    /// An empty directory: the flags say what becomes of it. False when the process has ended.
-    private func begin(_ process: SimulatedProcess) throws -> Bool {
-        let cluster = process.initialCluster
-        if process.flags["initial-cluster-state"] == "new" {
-            let identity = ExpectedIdentity(
-                peerURLs: cluster.map(\.url),
-                token: process.flags["initial-cluster-token"] ?? ""
-            )
-            let members = zip(identity.memberIDs, cluster)
-                .map { (id: $0.number ?? 0, name: $1.name, url: $1.url) }
-                .sorted { $0.id < $1.id }
-            guard let own = members.first(where: { $0.name == process.name }),
-                let clusterID = UInt64(identity.clusterID, radix: 16)
-            else {
-                end(process, .code(64), "couldn't find local name")
-                return false
-            }
-            checker.begins(own.id, of: clusterID, asOneOf: members.count)
-            try Replica.create(
-                process.data,
-                id: own.id,
-                clusterID: clusterID,
-                members.flatMap { member in
-                    [
-                        .add(member.id, url: member.url, isLearner: false),
-                        .name(member.id, member.name),
-                    ]
-                },
-                on: disk
-            )
-            return true
-        }
-        let others = cluster.map(\.url).filter { $0 != process.peerURL }
-        let peer = processes.first { other in
-            // Without a leader its peers may wait for just this one.
-            others.contains(other.peerURL) && !cutOff.contains(other.data)
-                && (other.active?.leader ?? 0 != 0 || process.parent < 0 && other.active != nil)
-        }
-        guard let peer = peer?.active, !cutOff.contains(process.data) else {
-            end(process, .code(1), "cannot fetch cluster info from peer urls")
-            return false
-        }
-        guard Set(peer.roster.members.map(\.url)) == Set(cluster.map(\.url)),
-            let own = peer.roster.members.first(where: { $0.url == process.peerURL })
-        else {
-            end(process, .code(1), "error validating peerURLs: member count is unequal")
-            return false
-        }
-        checker.begins(own.id, of: peer.clusterID)
-        try Replica.create(process.data, id: own.id, clusterID: peer.clusterID, [], on: disk)
-        return true
     }
 }

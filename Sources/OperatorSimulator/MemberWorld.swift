@@ -1,0 +1,29 @@
+package import Planning
+package import SimulationKit
+
+/// A world with modeled members. Its extensions implement their consensus and their API.
+package protocol MemberWorld: AnyObject {
+    var stage: Stage { get }
+    var processes: [SimulatedProcess] { get }
+    /// The share of rounds in which a follower accepts no entries.
+    var lag: Double { get }
+    /// No member can write to its disk.
+    var isFull: Bool { get }
+
+    /// Whether the members on these data directories can reach each other.
+    func areConnected(_ data: String, _ other: String) -> Bool
+    /// Makes a process exit, after it has logged `lastWords`.
+    func end(_ process: SimulatedProcess, _ status: ExitStatus, _ lastWords: String)
+}
+
+extension MemberWorld {
+    /// Adds a line to the trace, and its text to the digest.
+    package func note(_ kind: Trace.Kind, _ text: String) {
+        stage.note(kind, -1, fingerprint(text)) { text }
+    }
+}
+
+/// FNV-1a of a text, for the digest.
+private func fingerprint(_ text: String) -> UInt64 {
+    text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 }
+}

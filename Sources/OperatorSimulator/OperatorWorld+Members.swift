@@ -1,0 +1,81 @@
+import Planning
+import SimulationKit
+import Storage
+import StorageDoubles
+
+extension OperatorWorld: MemberWorld {
+    var lag: Double { options.lag }
+
+    func areConnected(_ data: String, _ other: String) -> Bool {
+        !cutOff.contains(data) && !cutOff.contains(other)
+    }
+
+    /// Members go on as long as the world does.
+    func beginBeating() {
+        stage.plan(in: 500_000) { [unowned self] in
+            tickMembers()
+            checker.notices()
+            beginBeating()
+        }
+    }
+
+    /// What a member's program does first.
+    func boot(_ process: SimulatedProcess) {
+        let data = process.data
+        // A file system that is lost between the operator's last look and this moment: nobody but
+        // the member could notice, and it is taken to do so.
+        if isHidden(data) { return end(process, .code(73), "no such file or directory") }
+        if isUnreadable(data) { return end(process, .code(74), "input/output error") }
+        if isFull { return end(process, .code(76), "no space left on device") }
+        if strangePorts.contains(where: process.listens) {
+            return end(process, .code(69), "bind: address already in use")
+        }
+        do {
+            // Nobody begins a member by hand in a place that was empty by then.
+            if process.parent == 0, try disk.status(Replica.folder(data)) == nil {
+                return end(process, .code(1), "there is no log")
+            }
+            try disk.createDirectory(data + "/member")
+            process.lock = try disk.lock(data + "/member/lock")
+            if process.flags[DeclaredSettings.nonsense] != nil {
+                let name = DeclaredSettings.nonsense
+                return end(process, .code(64), "flag provided but not defined: -\(name)")
+            }
+            if try RetiredStamp.read(fromDataDirectory: data, on: disk) != nil {
+                return end(process, .code(67), "the directory is retired")
+            }
+            let hasLog = try disk.status(Replica.folder(data)) != nil
+            if !hasLog, try !createLog(of: process, on: disk, willCreate: checker.begins) { return }
+            guard try readsData(process) else {
+                return end(process, .code(66), "the data is of another kind")
+            }
+            try createDatabase(in: data, on: disk)
+            let replica = try Replica(data, on: disk)
+            replica.isRotten = try disk.status(data + "/member/rot") != nil
+            replica.heardAt = stage.now
+            process.replica = replica
+            checker.runs(replica)
+        } catch let error as WALError {
+            let isDamage = if case .disk = error { false } else { true }
+            end(process, .code(isDamage ? 65 : 74), "\(error)")
+        } catch let error as DiskError {
+            end(process, .code(error.kind == .locked ? 75 : 74), "\(error)")
+        } catch {
+            fatalError("unexpected error while starting a simulated member: \(error)")
+        }
+    }
+
+    /// No engine reads the other's data. What a restore has made is of the engine that it is for.
+    private func readsData(_ process: SimulatedProcess) throws(DiskError) -> Bool {
+        let mark = process.data + "/member/engine"
+        guard try disk.status(mark) != nil else {
+            try disk.replace(mark, with: Array(process.engine.utf8))
+            return true
+        }
+        let owner = String(decoding: try disk.read(mark), as: UTF8.self)
+        if owner == process.engine { return true }
+        // Whoever starts a copy by hand may take the wrong program.
+        if process.parent > 0 { checker.mixesEngines(process, owner) }
+        return false
+    }
+}
