@@ -1,5 +1,8 @@
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
+#include <string.h>
+#include <time.h>
 
 #include "internal.h"
 
@@ -13,14 +16,59 @@ X509 *ctls_parse_certificate(const char *pem) {
     return certificate;
 }
 
+bool ctls_reached_pem_end(void) {
+    unsigned long error = ERR_peek_last_error();
+    return ERR_GET_LIB(error) == ERR_LIB_PEM && ERR_GET_REASON(error) == PEM_R_NO_START_LINE;
+}
+
+STACK_OF(X509) *ctls_parse_certificates(const void *bytes, long count) {
+    ERR_clear_error();
+    BIO *text = BIO_new_mem_buf(bytes, (int)count);
+    STACK_OF(X509) *list = sk_X509_new_null();
+    X509 *next = NULL;
+    while (text && list && (next = PEM_read_bio_X509(text, NULL, NULL, ""))) {
+        if (!sk_X509_push(list, next)) break;
+    }
+    X509_free(next);
+    BIO_free(text);
+    if (!ctls_reached_pem_end()) {
+        ctls_fail_openssl("a PEM block is damaged");
+    } else if (sk_X509_num(list) <= 0) {
+        ctls_fail("it contains no PEM certificate", NULL);
+    } else {
+        ERR_clear_error();
+        return list;
+    }
+    ctls_certificates_free(list);
+    return NULL;
+}
+
+static int refuse_passphrase(char *buffer, int size, int is_writing, void *is_encrypted) {
+    (void)buffer, (void)size, (void)is_writing;
+    *(bool *)is_encrypted = true;
+    return -1;
+}
+
+EVP_PKEY *ctls_parse_key(const void *bytes, long count) {
+    bool is_encrypted = false;
+    BIO *text = BIO_new_mem_buf(bytes, (int)count);
+    EVP_PKEY *key =
+        text ? PEM_read_bio_PrivateKey(text, NULL, refuse_passphrase, &is_encrypted) : NULL;
+    BIO_free(text);
+    ERR_clear_error();
+    if (key) return key;
+    ctls_fail(is_encrypted ? "the key is encrypted; remove its passphrase with `openssl pkey`"
+                           : "no valid PEM private key was found",
+              NULL);
+    return NULL;
+}
+
 bool ctls_parse_pair(const char *certificate_pem, const char *key_pem, X509 **certificate,
                      EVP_PKEY **key) {
     *certificate = ctls_parse_certificate(certificate_pem);
-    BIO *text = BIO_new_mem_buf(key_pem, -1);
-    *key = text ? PEM_read_bio_PrivateKey(text, NULL, NULL, "") : NULL;
-    BIO_free(text);
+    *key = ctls_parse_key(key_pem, (long)strlen(key_pem));
     if (!*certificate) return ctls_fail("the certificate is not valid PEM", NULL);
-    if (!*key) return ctls_fail("the key is not valid unencrypted PEM", NULL);
+    if (!*key) return false;
     return X509_check_private_key(*certificate, *key) == 1 ||
            ctls_fail("the key does not belong to the certificate", NULL);
 }
@@ -43,12 +91,14 @@ static bool set_serial(X509 *certificate) {
     return ok;
 }
 
-static bool set_validity(X509 *certificate, int64_t seconds) {
+int64_t ctls_now(void) { return time(NULL); }
+
+static bool set_validity(X509 *certificate, time_t now, int64_t seconds) {
     int64_t days = seconds / seconds_per_day;
     return days == (int)days &&
-           X509_gmtime_adj(X509_getm_notBefore(certificate), -clock_skew_seconds) &&
+           X509_time_adj_ex(X509_getm_notBefore(certificate), 0, -clock_skew_seconds, &now) &&
            X509_time_adj_ex(X509_getm_notAfter(certificate), (int)days, seconds % seconds_per_day,
-                            NULL);
+                            &now);
 }
 
 static bool add_to_subject(X509 *certificate, const char *field, const char *value) {
@@ -66,14 +116,14 @@ static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *
     return ok;
 }
 
-static bool add_constraints(X509 *certificate, X509 *issuer) {
-    bool is_ca = certificate == issuer;
+static bool add_constraints(X509 *certificate, X509 *issuer, bool is_ca) {
     return add_extension(certificate, issuer, NID_basic_constraints,
                          is_ca ? "critical,CA:TRUE,pathlen:0" : "critical,CA:FALSE") &&
            add_extension(certificate, issuer, NID_key_usage,
-                         is_ca ? "critical,keyCertSign" : "critical,digitalSignature") &&
+                         is_ca ? "critical,keyCertSign,cRLSign" : "critical,digitalSignature") &&
            add_extension(certificate, issuer, NID_subject_key_identifier, "hash") &&
-           add_extension(certificate, issuer, NID_authority_key_identifier, is_ca ? "" : "keyid");
+           add_extension(certificate, issuer, NID_authority_key_identifier,
+                         certificate == issuer ? "" : "keyid");
 }
 
 /// Moves the text out of a memory BIO into a buffer of CTLS_PEM_SIZE bytes.
@@ -85,29 +135,30 @@ static bool take_text(BIO *text, char *out) {
 }
 
 bool ctls_issue(const char *issuer_pem, const char *issuer_key_pem, const char *name,
-                const char *extended_usage, const char *alternative_names, int64_t seconds,
-                char *certificate_out, char *key_out) {
-    bool is_ca = !*issuer_pem;
+                const char *extended_usage, const char *alternative_names, int64_t now,
+                int64_t seconds, char *certificate_out, char *key_out) {
+    bool is_ca = !*extended_usage, is_self_signed = !*issuer_pem;
     X509 *parent = NULL;
     EVP_PKEY *parent_key = NULL;
-    bool ok = is_ca || ctls_parse_pair(issuer_pem, issuer_key_pem, &parent, &parent_key);
+    bool ok = is_self_signed || ctls_parse_pair(issuer_pem, issuer_key_pem, &parent, &parent_key);
 
     X509 *certificate = X509_new();
     EVP_PKEY *key = EVP_EC_gen("P-256");
     BIO *text = BIO_new(BIO_s_mem());
-    X509 *issuer = is_ca ? certificate : parent;
+    X509 *issuer = is_self_signed ? certificate : parent;
     if (ok) {
         ok = certificate && key && text && X509_set_version(certificate, X509_VERSION_3) &&
-             set_serial(certificate) && set_validity(certificate, seconds) &&
+             set_serial(certificate) && set_validity(certificate, now, seconds) &&
              X509_set_pubkey(certificate, key) &&
              // A certificate with its issuer's subject would look self-signed.
              (!is_ca || add_to_subject(certificate, "OU", "certificate authority")) &&
-             add_to_subject(certificate, "CN", name) &&
+             // A subject must not be empty.
+             add_to_subject(certificate, *name ? "CN" : "O", *name ? name : "etcd") &&
              X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
-             add_constraints(certificate, issuer) &&
+             add_constraints(certificate, issuer, is_ca) &&
              add_extension(certificate, issuer, NID_ext_key_usage, extended_usage) &&
              add_extension(certificate, issuer, NID_subject_alt_name, alternative_names) &&
-             X509_sign(certificate, is_ca ? key : parent_key, EVP_sha256()) > 0 &&
+             X509_sign(certificate, is_self_signed ? key : parent_key, EVP_sha256()) > 0 &&
              PEM_write_bio_X509(text, certificate) && take_text(text, certificate_out) &&
              PEM_write_bio_PrivateKey(text, key, NULL, NULL, 0, NULL, NULL) &&
              take_text(text, key_out);

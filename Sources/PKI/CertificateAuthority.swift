@@ -4,6 +4,26 @@ private import CTLS
 package struct IssuedCertificate: Sendable {
     package let certificate: String
     package let key: String
+
+    package init(certificate: String, key: String) {
+        self.certificate = certificate
+        self.key = key
+    }
+
+    /// A certificate for both usages that no CA vouches for, and that has no common name.
+    package static func selfSigned(
+        hosts: [String],
+        validity: Duration
+    ) throws(PKIError) -> IssuedCertificate {
+        try generate(
+            issuer: nil,
+            name: "",
+            hosts: hosts,
+            usages: [.server, .client],
+            validity,
+            nil
+        )
+    }
 }
 
 package struct PKIError: Error, Sendable, CustomStringConvertible {
@@ -36,44 +56,71 @@ package struct CertificateAuthority: Sendable {
         self.key = key
     }
 
+    /// `now` is in Unix seconds, and defaults to the system's clock.
     package static func create(
         name: String,
-        validity: Duration = CertificateAuthority.defaultValidity
+        validity: Duration = CertificateAuthority.defaultValidity,
+        now: Int64? = nil
     ) throws(PKIError) -> CertificateAuthority {
-        let root = try generate(issuer: nil, name: name, usage: nil, dnsNames: [], validity)
+        let root = try generate(issuer: nil, name: name, hosts: [], usages: [], validity, now)
         return try CertificateAuthority(certificate: root.certificate, key: root.key)
     }
 
-    /// Issues a certificate for a new key. `name` is informational, and is cut to 64 characters.
-    /// A DNS name may start with `*.`.
+    /// Issues a certificate for a new key.
+    ///
+    /// - Parameters:
+    ///   - name: The common name, cut to 64 characters; omitted if empty.
+    ///   - hosts: IP addresses, or DNS names that may start with `*.`.
+    ///   - now: Unix seconds; defaults to the system's clock.
+    package func issue(
+        name: String,
+        hosts: [String],
+        usages: [Usage],
+        validity: Duration = CertificateAuthority.defaultValidity,
+        now: Int64? = nil
+    ) throws(PKIError) -> IssuedCertificate {
+        guard !usages.isEmpty else {
+            throw PKIError(description: "cannot issue certificate \(name): it needs a usage")
+        }
+        return try generate(issuer: self, name: name, hosts: hosts, usages: usages, validity, now)
+    }
+
+    /// Issues a certificate with a single usage.
     package func issue(
         name: String,
         dnsNames: [String] = [],
         usage: Usage,
         validity: Duration = CertificateAuthority.defaultValidity
     ) throws(PKIError) -> IssuedCertificate {
-        // OpenSSL parses the names from one string, in which a comma would start another entry.
-        for dnsName in dnsNames where dnsName.isEmpty || !dnsName.allSatisfy(isDNSCharacter) {
-            throw PKIError(
-                description: "cannot issue certificate \(name): \"\(dnsName)\" is not a DNS name"
-            )
-        }
-        return try generate(issuer: self, name: name, usage: usage, dnsNames: dnsNames, validity)
+        try issue(name: name, hosts: dnsNames, usages: [usage], validity: validity)
     }
 }
 
+/// Without an issuer the certificate is self-signed, and without usages it is a CA's.
 private func generate(
     issuer: CertificateAuthority?,
     name: String,
-    usage: CertificateAuthority.Usage?,
-    dnsNames: [String],
-    _ validity: Duration
+    hosts: [String],
+    usages: [CertificateAuthority.Usage],
+    _ validity: Duration,
+    _ now: Int64?
 ) throws(PKIError) -> IssuedCertificate {
+    let action = name.isEmpty ? "cannot issue a certificate" : "cannot issue certificate \(name)"
+    var entries: [String] = []
+    for host in hosts {
+        let isAddress = unsafe ctls_is_ip_address(host)
+        // OpenSSL parses the names from one string, in which a comma would start another entry.
+        guard isAddress || (!host.isEmpty && host.allSatisfy(isDNSCharacter)) else {
+            throw PKIError(description: "\(action): \"\(host)\" is not a DNS name or IP address")
+        }
+        entries.append(isAddress ? "IP:\(host)" : "DNS:\(host)")
+    }
     let issuerCertificate: String = issuer?.certificate ?? ""
     let issuerKey: String = issuer?.key ?? ""
     let commonName = String(name.prefix(64))
-    let extendedUsage: String = usage?.rawValue ?? ""
-    let alternativeNames: String = dnsNames.map { "DNS:\($0)" }.joined(separator: ",")
+    let extendedUsage: String = usages.map(\.rawValue).joined(separator: ",")
+    let alternativeNames: String = entries.joined(separator: ",")
+    let start: Int64 = now ?? ctls_now()
     var certificate = [CChar](repeating: 0, count: Int(CTLS_PEM_SIZE))
     var key = certificate
     let isIssued = unsafe ctls_issue(
@@ -82,17 +129,18 @@ private func generate(
         commonName,
         extendedUsage,
         alternativeNames,
+        start,
         validity.components.seconds,
         &certificate,
         &key
     )
-    guard isIssued else { throw failure("cannot issue certificate \(name)") }
+    guard isIssued else { throw failure(action) }
     return IssuedCertificate(certificate: text(certificate), key: text(key))
 }
 
 private func isDNSCharacter(_ character: Character) -> Bool {
     guard character.isASCII else { return false }
-    return character.isLetter || character.isNumber || "*-.".contains(character)
+    return character.isLetter || character.isNumber || "*-._".contains(character)
 }
 
 private func text(_ buffer: [CChar]) -> String {
@@ -100,7 +148,7 @@ private func text(_ buffer: [CChar]) -> String {
     return String(decoding: bytes, as: UTF8.self)
 }
 
-private func failure(_ action: String) -> PKIError {
+func failure(_ action: String) -> PKIError {
     let reason = unsafe String(cString: ctls_error())
     return PKIError(description: "\(action): \(reason)")
 }

@@ -6,6 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "CTLSCertificates.h"
+#include "CTLSSessions.h"
+
 /// Why the last call on this thread failed. Valid until the thread's next call.
 const char *_Nonnull ctls_error(void);
 
@@ -14,12 +17,13 @@ const char *_Nonnull ctls_error(void);
 enum { CTLS_PEM_SIZE = 16384 };
 
 /// Generates an ECDSA P-256 key and its certificate, each into a buffer of CTLS_PEM_SIZE bytes.
-/// With an empty `issuer` the result is a self-signed CA. `extended_usage` and `alternative_names`
-/// have the syntax of x509v3_config(5), and are omitted if empty.
+/// With an empty `issuer` it is self-signed, and with an empty `extended_usage` it is a CA's.
+/// `extended_usage` and `alternative_names` have the syntax of x509v3_config(5). It expires
+/// `seconds` after the Unix time `now`.
 bool ctls_issue(
     const char *_Nonnull issuer, const char *_Nonnull issuer_key, const char *_Nonnull name,
-    const char *_Nonnull extended_usage, const char *_Nonnull alternative_names, int64_t seconds,
-    char *_Nonnull certificate_out, char *_Nonnull key_out);
+    const char *_Nonnull extended_usage, const char *_Nonnull alternative_names, int64_t now,
+    int64_t seconds, char *_Nonnull certificate_out, char *_Nonnull key_out);
 
 /// Whether `certificate` is a CA's and `key` belongs to it.
 bool ctls_check_authority(const char *_Nonnull certificate, const char *_Nonnull key);
