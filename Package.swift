@@ -53,6 +53,7 @@ let package = Package(
         .target(name: "CLinux"),
         .target(name: "CTLS", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
         .target(name: "PKI", dependencies: ["CTLS"]),
+        .target(name: "TLS"),
         .target(name: "MutualTLS", dependencies: ["CTLS"]),
         .systemLibrary(
             name: "CLibCurl",

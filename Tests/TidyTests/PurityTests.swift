@@ -14,7 +14,8 @@ import Testing
     /// The operator's own tasks, run by the world itself in a fixed order.
     static let withTasks = "Sources/OperatorSimulator/"
     static let withoutFoundation = [
-        "Storage", "LMDBStore", "GRPC", "Member", "Server", "MemberCommands", "etcd-member",
+        "Storage", "LMDBStore", "GRPC", "Member", "Server", "MemberCommands", "etcd-member", "TLS",
+        "PKI",
     ]
 
     @Test(arguments: pure)

@@ -1,0 +1,16 @@
+import CTLS
+
+package struct TLSError: Error, Sendable, CustomStringConvertible {
+    /// Starts the description of a handshake that either side refused or abandoned.
+    package static let handshakePrefix = "TLS handshake failed: "
+
+    package let description: String
+
+    init(_ description: String) { self.description = description }
+
+    /// Describes this thread's last failed call into CTLS.
+    static func last(prefix: String = "") -> TLSError {
+        let reason = unsafe String(cString: ctls_error())
+        return TLSError(prefix + reason)
+    }
+}
