@@ -1,6 +1,7 @@
 package import GRPC
 package import NIOCore
 package import SwiftProtobuf
+package import TLS
 
 /// What is said to one etcd, ours or any other, over its client API.
 ///
@@ -12,6 +13,7 @@ package actor EtcdClient {
     private let address: Result<EtcdEndpoint, EtcdEndpoint.Malformed>
     private let group: any EventLoopGroup
     private let configuration: GRPCClientConfiguration
+    private let tls: TLSSettings.Source?
     let user: EtcdUser.Source?
     /// What the member knows the user by; nil while it has not asked who that is.
     var token: String?
@@ -26,16 +28,21 @@ package actor EtcdClient {
     /// A client of an endpoint such as `http://127.0.0.1:2379`. A malformed one shows in the first
     /// operation.
     ///
-    /// - Parameter user: Who it is where the member asks; nil: it cannot tell.
+    /// - Parameters:
+    ///   - user: The user to log in as if the member requires one.
+    ///   - tls: Called for each new connection to an `https` endpoint. If it throws, or its files
+    ///     cannot be loaded, the operation fails with Unauthenticated.
     package init(
         endpoint: String,
         group: any EventLoopGroup,
         user: EtcdUser.Source? = nil,
+        tls: TLSSettings.Source? = nil,
         configuration: GRPCClientConfiguration = .init()
     ) {
         self.endpoint = endpoint
         self.group = group
         self.user = user
+        self.tls = tls
         self.configuration = configuration
         address = Result { () throws(EtcdEndpoint.Malformed) in try EtcdEndpoint(endpoint) }
     }
@@ -108,6 +115,16 @@ package actor EtcdClient {
             address = try self.address.get()
         } catch {
             throw GRPCStatus(.invalidArgument, "bad endpoint \"\(endpoint)\": \(error.reason)")
+        }
+        var configuration = self.configuration
+        if address.usesTLS {
+            do {
+                let settings: TLSSettings? = try tls?()
+                try configuration.useTLS(settings ?? TLSSettings())
+            } catch {
+                // Unavailable would blame the member.
+                throw GRPCStatus(.unauthenticated, "cannot set up TLS: \(error)")
+            }
         }
         let made = SharedAttempt(address, group: group, configuration: configuration)
         attempt = made

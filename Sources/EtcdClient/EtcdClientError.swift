@@ -1,4 +1,5 @@
 package import GRPC
+import TLS
 
 /// What an etcd answered, or why there was no answer.
 package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertible {
@@ -23,6 +24,12 @@ package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertib
     package var isLoginFailure: Bool { status.message.hasPrefix(EtcdClientError.loginPrefix) }
 
     static let loginPrefix = "cannot log in: "
+
+    /// The member accepted the TCP connection, but one side refused the TLS handshake or the member
+    /// closed the connection before its HTTP/2 greeting. A timeout is not such a failure.
+    package var isHandshakeFailure: Bool {
+        status.code == .unavailable && status.message.contains(TLSError.handshakePrefix)
+    }
 
     /// The member is a learner, which serves only Status and serializable reads.
     package var isFromLearner: Bool { status.message.contains("not supported for learner") }

@@ -2,23 +2,26 @@
 package struct EtcdEndpoint: Sendable, Hashable {
     package let host: String
     package let port: Int
+    /// The scheme is `https`.
+    package let usesTLS: Bool
 
     /// What is wrong with an endpoint's text.
     package struct Malformed: Error, Sendable, Hashable {
         package let reason: String
     }
 
-    /// Reads a URL with scheme `http`, or a host and port without scheme. The port is 2379 unless
-    /// it says so.
+    /// Reads a URL with scheme `http` or `https`, or a host and port, which implies `http`. The
+    /// default port is 2379.
     package init(_ text: String) throws(Malformed) {
         var rest = text[...]
         if let scheme = text.firstRange(of: "://") {
-            guard text[..<scheme.lowerBound].lowercased() == "http" else {
-                let name = text[..<scheme.lowerBound]
-                throw Malformed(reason: "unsupported scheme \(name); use http")
+            let name = text[..<scheme.lowerBound]
+            guard ["http", "https"].contains(name.lowercased()) else {
+                throw Malformed(reason: "unsupported scheme \(name); use http or https")
             }
             rest = text[scheme.upperBound...]
         }
+        usesTLS = text.lowercased().hasPrefix("https://")
         if rest.hasSuffix("/") { rest = rest.dropLast() }
         var port = "2379"
         if rest.hasPrefix("[") {

@@ -170,7 +170,7 @@ private func isWanted(_ program: String) -> Bool {
         #expect(endpoint.port == port)
     }
 
-    @Test(arguments: ["https://h:1", "h:0", "h:65536", "h:x", ":1", "", "[::1:2", "http://h/x:1"])
+    @Test(arguments: ["unix://h:1", "h:0", "h:65536", "h:x", ":1", "", "[::1:2", "http://h/x:1"])
     func `what is no endpoint is refused`(text: String) {
         #expect(throws: EtcdEndpoint.Malformed.self) { try EtcdEndpoint(text) }
     }

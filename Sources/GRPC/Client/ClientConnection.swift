@@ -161,8 +161,9 @@ final class ClientConnection: HTTP2Connection {
     }
 
     private func headers(_ call: ClientCall) -> HeaderList {
+        let scheme = configuration.tls == nil ? "http" : "https"
         var list: HeaderList = [
-            ":method": "POST", ":scheme": "http", ":path": call.path, ":authority": authority,
+            ":method": "POST", ":scheme": scheme, ":path": call.path, ":authority": authority,
             "content-type": "application/grpc", "te": "trailers",
             "user-agent": configuration.userAgent,
         ]

@@ -1,7 +1,8 @@
 import NIOCore
 import NIOPosix
+import TLS
 
-/// One try to connect: name, socket, HTTP/2 greeting, all within one timeout.
+/// One try to connect: name, socket, TLS, HTTP/2 greeting, all within one timeout.
 struct ConnectAttempt: Sendable {
     let host: String
     let port: Int
@@ -26,6 +27,7 @@ struct ConnectAttempt: Sendable {
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
+                    try addTLS(to: channel)
                     try channel.pipeline.syncOperations.addHandler(
                         handler(channel, connected.futureResult, greeted, make)
                     )
@@ -44,6 +46,17 @@ struct ConnectAttempt: Sendable {
             }
         greeted.futureResult.whenComplete { _ in timeout.cancel() }
         return greeted.futureResult
+    }
+
+    private func addTLS(to channel: any Channel) throws {
+        guard let context = configuration.tls else { return }
+        // The attempt's timer started earlier, so a silent server is reported as a timeout.
+        let tls = try TLSHandler(
+            client: context,
+            serverName: host,
+            handshakeTimeout: configuration.connectTimeout
+        )
+        try channel.pipeline.syncOperations.addHandler(tls)
     }
 
     private func handler(
@@ -84,10 +97,17 @@ struct ConnectAttempt: Sendable {
         weak var made: GRPCConnection?
     }
 
+    private func handshakeFailure(_ reason: String) -> String {
+        guard configuration.tls != nil else { return "HTTP/2 handshake failed: \(reason)" }
+        // etcd refuses a revoked certificate by closing after the handshake, without an alert.
+        let prefix = TLSError.handshakePrefix
+        return reason.hasPrefix(prefix) ? reason : prefix + reason
+    }
+
     /// The cause in words.
     func reason(_ error: any Error) -> String {
         switch error {
-        case let error as NoGreeting: "HTTP/2 handshake failed: \(error.reason)"
+        case let error as NoGreeting: handshakeFailure(error.reason)
         case ChannelError.connectTimeout:
             "timed out after \(Double(configuration.connectTimeout.nanoseconds) / 1e9)s"
         case let error as NIOConnectionError:

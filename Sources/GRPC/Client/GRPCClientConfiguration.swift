@@ -1,8 +1,9 @@
 package import NIOCore
+package import TLS
 
 /// How a client connects and what it accepts.
 package struct GRPCClientConfiguration: Sendable {
-    /// For looking up the name, connecting, and the server's first HTTP/2 frame together.
+    /// For looking up the name, connecting, TLS and the server's first HTTP/2 frame together.
     package var connectTimeout = TimeAmount.seconds(5)
     /// The largest answer or stream message in octets.
     package var maxReceiveMessageSize = 256 * 1024 * 1024
@@ -17,6 +18,15 @@ package struct GRPCClientConfiguration: Sendable {
     /// How long the server may take to answer a ping.
     package var keepaliveTimeout = TimeAmount.seconds(20)
     package var userAgent = "etcd-operator"
+    /// Nil for plaintext.
+    private(set) var tls: TLSContext?
 
     package init() {}
+
+    /// Makes connections use TLS and offer HTTP/2 through ALPN.
+    package mutating func useTLS(_ settings: TLSSettings) throws(TLSError) {
+        var settings = settings
+        settings.applicationProtocols = ["h2"]
+        tls = try TLSContext(client: settings)
+    }
 }

@@ -33,7 +33,7 @@ package final class GRPCConnection: Sendable {
         eventLoop.execute { loop.value.shutdownGracefully() }
     }
 
-    /// Connects to a server that speaks HTTP/2 without TLS, and waits for its greeting.
+    /// Connects to an HTTP/2 server, and waits for its greeting.
     package static func connect(
         host: String,
         port: Int,
