@@ -94,6 +94,7 @@ let package = Package(
         ),
         .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
         .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
+        .target(name: "Credentials"),
         .target(
             name: "Backup",
             dependencies: [

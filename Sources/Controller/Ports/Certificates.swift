@@ -1,0 +1,21 @@
+package import ClusterAPI
+package import Planning
+
+/// Keeps the TLS certificates of one cluster valid and in its members' hands.
+package protocol Certificates: Sendable {
+    /// Issues, renews, rotates and delivers to every member. Runs before each observation, needs no
+    /// quorum, and is cheap when nothing is due.
+    ///
+    /// - Returns: Nil if the cluster uses no TLS.
+    func reconcile(_ record: ClusterRecord, at now: Timestamp) async -> CertificateObservation?
+
+    /// Delivers one member's files just before it starts with TLS, so that it never runs with
+    /// older CAs than its recorded configuration says.
+    ///
+    /// - Returns: What the start has to wait for; nil if it can go ahead.
+    func provide(
+        for member: ClusterRecord.Member,
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> String?
+}

@@ -1,0 +1,32 @@
+package import EtcdClient
+package import NIOCore
+package import TLS
+
+/// The operator's identity toward the members of one cluster. Every client of the operator, its
+/// jobs and its commands is made from this value.
+///
+/// Both sources are consulted again when needed, so clients follow new passwords and certificates.
+package struct ClusterAccess: Sendable {
+    /// The user for members that require a login.
+    package var user: EtcdUser.Source?
+    /// The certificate and CAs for https URLs.
+    package var tls: TLSSettings.Source?
+
+    package init(user: EtcdUser.Source? = nil, tls: TLSSettings.Source? = nil) {
+        self.user = user
+        self.tls = tls
+    }
+
+    /// Never sends the password. It keeps the certificate, which reveals no secret.
+    package var anonymous: ClusterAccess { ClusterAccess(tls: tls) }
+
+    /// The caller closes the client.
+    package func client(of url: String, group: any EventLoopGroup) -> EtcdClient {
+        EtcdClient(endpoint: url, group: group, user: user, tls: tls)
+    }
+
+    /// A client for long streams, which notices a member that hangs. The caller closes it.
+    package func streamingClient(of url: String, group: any EventLoopGroup) -> EtcdClient {
+        .forSnapshots(endpoint: url, group: group, user: user, tls: tls)
+    }
+}
