@@ -2,13 +2,15 @@ import EtcdProto
 import GRPC
 package import NIOCore
 import SwiftProtobuf
+package import TLS
 
 extension EtcdClient {
     /// A client that notices when the member stands still in the middle of a long answer.
     package static func forSnapshots(
         endpoint: String,
         group: any EventLoopGroup,
-        user: EtcdUser.Source? = nil
+        user: EtcdUser.Source? = nil,
+        tls: TLSSettings.Source? = nil
     ) -> EtcdClient {
         var configuration = GRPCClientConfiguration()
         // etcd takes offence at more than one ping in five seconds.
@@ -17,6 +19,7 @@ extension EtcdClient {
             endpoint: endpoint,
             group: group,
             user: user,
+            tls: tls,
             configuration: configuration
         )
     }
