@@ -18,7 +18,8 @@ extension EtcdClient {
         } catch {
             refusal = error
         }
-        guard refusal.asksForName, let user = try currentUser() else { throw refusal }
+        let needsLogin = refusal.asksForName || (held == nil && refusal.deniesCertificateName)
+        guard needsLogin, let user = try currentUser() else { throw refusal }
         // Somebody else may have been refused, and let in again, meanwhile.
         if token == held {
             do throws(GRPCStatus) {
@@ -138,6 +139,13 @@ extension GRPCStatus {
             // As etcd 3.4 has it.
             "revision in header is old",
         ]
+        return texts.contains(where: message.contains)
+    }
+
+    /// Without a token, etcd takes the common name of the client's certificate as the user, and
+    /// refuses that user instead of asking for a name.
+    var deniesCertificateName: Bool {
+        let texts = ["permission denied", "user name not found", "auth: user not found"]
         return texts.contains(where: message.contains)
     }
 }
