@@ -44,6 +44,10 @@ extension ClusterSpec {
         package var rotateBefore = Duration.seconds(30 * 86_400)
         /// Further DNS names and IP addresses for issued server certificates.
         package var extraNames: [String] = []
+        /// A new value starts one rotation of the operator's CAs.
+        package var rotateCA: String?
+        /// How long clients get for each stage of a CA rotation.
+        package var caGracePeriod = Duration.seconds(7 * 86_400)
         package var client = Client()
         package var provided = Provided()
 

@@ -42,8 +42,9 @@ extension EtcdCluster {
         ),
     ]
 
-    static let securityFields: [SchemaField<EtcdCluster>] = (tlsFields + sourceFields + authFields)
-        .map(\.absentByDefault)
+    static let securityFields: [SchemaField<EtcdCluster>] = [
+        tlsFields, rotationFields, sourceFields, authFields,
+    ].flatMap(\.self).map(\.absentByDefault)
 
     private static let tlsFields: [SchemaField<EtcdCluster>] = [
         .choice(

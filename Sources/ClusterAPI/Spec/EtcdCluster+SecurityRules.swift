@@ -78,6 +78,10 @@ extension EtcdCluster {
     private static let securityAdvice: Rules = [
         needs(.auto, "spec.tls.rotateBefore"),
         needs(.auto, "spec.tls.extraNames"),
+        needs(.auto, "spec.tls.rotateCA"),
+        ignored("spec.tls.caGracePeriod", dependingOn: [mode]) { subject in
+            subject.cluster.spec.tls.isEnabled ? nil : unless(mode, is: "Auto or Provided")
+        },
         needs(.provided, "spec.tls.provided"),
         ignored("spec.tls.client", dependingOn: [mode]) { subject in
             subject.cluster.spec.tls.isEnabled ? nil : unless(mode, is: "Auto or Provided")

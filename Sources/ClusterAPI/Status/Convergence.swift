@@ -92,6 +92,8 @@ extension EtcdCluster {
         "spec.tls.mode": .staged,
         "spec.tls.rotateBefore": .live,
         "spec.tls.extraNames": .live,
+        "spec.tls.rotateCA": .live,
+        "spec.tls.caGracePeriod": .live,
         "spec.tls.client.requireCertificate": .rolling,
         "spec.tls.client.allowPlaintext": .rolling,
         "spec.tls.provided.server.secretName": .live,
