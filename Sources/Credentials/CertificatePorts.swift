@@ -90,5 +90,5 @@ package protocol Redacted: CustomStringConvertible, CustomReflectable {}
 
 extension Redacted {
     package var description: String { "\(Self.self)(redacted)" }
-    package var customMirror: Mirror { Mirror(self, children: []) }
+    package var customMirror: Mirror { Mirror(self, children: [:]) }
 }

@@ -1,0 +1,238 @@
+package import ClusterAPI
+package import Controller
+import PKI
+package import Planning
+
+/// Connects the decisions about one cluster's certificates to a store and a delivery.
+///
+/// It writes the authority, the issued certificates, clients, then members. Each derives from the
+/// one before, so the reconcile after a crash completes the rest. Calls must not overlap.
+package actor CertificateManager: Certificates {
+    /// Everything that a decision depends on, apart from the time.
+    private struct Inputs: Equatable {
+        var authority: [UInt8]?
+        var issued: [UInt8]?
+        /// Nil unless the certificates are provided.
+        var provided: Result<ProvidedCertificates.Unchecked, OperatorError>?
+        let needs: CertificateNeeds
+    }
+
+    private let store: any CertificateStore
+    private let delivery: any CertificateDelivery
+    /// As last stored. They stay in use while the store fails.
+    private var state: AuthorityState?
+    private var issued: IssuedCertificates?
+    private var expiry: Int64?
+    /// The last decision. Verifying every certificate is too slow for each reconcile.
+    private var decided: (inputs: Inputs, at: Int64, defect: String?)?
+    /// The state whose certificates all members and clients had after the last reconcile.
+    private var delivered: AuthorityState?
+
+    /// In seconds.
+    private static let decisionLifetime: Int64 = 60
+
+    package init(store: any CertificateStore, delivery: any CertificateDelivery) {
+        self.store = store
+        self.delivery = delivery
+    }
+
+    package func reconcile(
+        _ record: ClusterRecord,
+        at now: Timestamp
+    ) async -> CertificateObservation? {
+        guard record.usesTLS, let spec = record.tlsSpec else {
+            // The CAs stay, for clients' sake if TLS is turned on again. A failure is retried in
+            // the next reconcile, and leaves only files that no member reads.
+            if issued != nil, (try? await delivery.removeFiles(besides: [])) != nil { issued = nil }
+            return nil
+        }
+        var problems: [String] = []
+        var isCurrent = false
+        do throws(OperatorError) {
+            if let defect = try await update(record, spec, now.seconds) { problems.append(defect) }
+            isCurrent = true
+        } catch {
+            problems.append(error.description)
+        }
+        let isComplete = await distribute(record, &problems)
+        delivered = isCurrent && isComplete ? state : nil
+        let isUsable = issued?.clients != nil
+        return CertificateObservation(
+            trustHash: isUsable ? issued?.trust.hash : nil,
+            problem: problems.first,
+            expiresAt: expiry.map { Timestamp(seconds: $0) },
+            rotation: state?.rotation(gracePeriod: spec.caGracePeriod.components.seconds)
+        )
+    }
+
+    package func provide(
+        for member: ClusterRecord.Member,
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> String? {
+        // The member may have been added since the last reconcile.
+        var problem: String?
+        if issued?.members[member.name] == nil {
+            problem = await reconcile(record, at: now)?.problem
+        }
+        guard let files = issued?.files(of: member.name) else {
+            return "a certificate for \(member.name)" + (problem.map { " (\($0))" } ?? "")
+        }
+        return try await delivery.deliver(files, to: member)
+    }
+
+    // MARK: - Deciding
+
+    /// Brings both documents up to date.
+    ///
+    /// - Returns: Why the provided certificates were not accepted.
+    private func update(
+        _ record: ClusterRecord,
+        _ spec: ClusterSpec.TLS,
+        _ now: Int64
+    ) async throws(OperatorError) -> String? {
+        let needs = CertificateNeeds(record, spec)
+        var inputs = Inputs(needs: needs)
+        inputs.issued = try await store.load(.issued)
+        if inputs.issued != decided?.inputs.issued {
+            // A running operator replaces a lost document with the certificates in use.
+            let stored: IssuedCertificates? = try CertificateDocument.issued.decode(inputs.issued)
+            if let stored, stored != issued { use(stored) }
+        }
+        inputs.authority = try await store.load(.authority)
+        if spec.mode == .provided { inputs.provided = await read(spec) }
+        if let decided, decided.inputs == inputs, state?.isRotating != true,
+            (0..<Self.decisionLifetime).contains(now - decided.at)
+        {
+            return decided.defect
+        }
+        decided = nil
+
+        let (goal, defect) = Self.goal(inputs, at: now)
+        let stored: AuthorityState? = try CertificateDocument.authority.decode(inputs.authority)
+        let changed: AuthorityState?
+        do throws(PKIError) {
+            changed = try decide(stored, goal, record, needs, at: now)
+        } catch {
+            throw OperatorError(.state, "cannot create a CA: \(error)")
+        }
+        if let changed {
+            if changed != stored { inputs.authority = try await save(changed) }
+            state = changed
+            inputs.issued = try await issue(by: changed, inputs, at: now)
+        }
+        decided = (inputs, now, defect)
+        return defect
+    }
+
+    /// The goal is nil while provided certificates are unusable: the last good ones then stay.
+    private static func goal(
+        _ inputs: Inputs,
+        at now: Int64
+    ) -> (goal: AuthorityState.Goal?, defect: String?) {
+        guard let provided = inputs.provided else { return (.own, nil) }
+        do throws(OperatorError) {
+            let read = try provided.get()
+            let checked = try ProvidedCertificates(read, hosts: inputs.needs.hosts, at: now)
+            return (.provided(checked), nil)
+        } catch {
+            return (nil, error.description)
+        }
+    }
+
+    /// Nil if there has never been a usable set of certificates.
+    private func decide(
+        _ stored: AuthorityState?,
+        _ goal: AuthorityState.Goal?,
+        _ record: ClusterRecord,
+        _ needs: CertificateNeeds,
+        at now: Int64
+    ) throws(PKIError) -> AuthorityState? {
+        var changed: AuthorityState
+        if let stored, !stored.isDamaged {
+            changed = stored
+        } else if issued != nil || goal != nil {
+            // Without certificates in use, the issuer that `aim` chooses takes over at once.
+            changed = AuthorityState(.lost(trust: issued?.trust ?? Trust()), needs)
+        } else {
+            return nil
+        }
+        if let goal { try changed.aim(at: goal, needs, now: now) }
+        let isFinished = changed == delivered && record.allMembersTrust(changed.trust.hash)
+        changed.advance(needs, issued: issued, isFinished: isFinished, now: now)
+        return changed
+    }
+
+    /// Returns the document as it is stored now.
+    private func issue(
+        by state: AuthorityState,
+        _ inputs: Inputs,
+        at now: Int64
+    ) async throws(OperatorError) -> [UInt8] {
+        let wanted: IssuedCertificates
+        do throws(PKIError) {
+            wanted = try IssuedCertificates(by: state, for: inputs.needs, keeping: issued, at: now)
+        } catch {
+            throw OperatorError(
+                .state,
+                "cannot issue certificates: \(error)",
+                remedy: "check the clock; a new value of spec.tls.rotateCA replaces the CAs"
+            )
+        }
+        let bytes = try CertificateDocument.issued.encode(wanted)
+        if bytes != inputs.issued { try await store.save(bytes, as: .issued) }
+        if wanted != issued { use(wanted) }
+        return bytes
+    }
+
+    private func save(_ state: AuthorityState) async throws(OperatorError) -> [UInt8] {
+        let bytes = try CertificateDocument.authority.encode(state)
+        try await store.save(bytes, as: .authority)
+        return bytes
+    }
+
+    private func use(_ certificates: IssuedCertificates) {
+        issued = certificates
+        expiry = certificates.expiry
+    }
+
+    private func read(
+        _ spec: ClusterSpec.TLS
+    ) async -> Result<ProvidedCertificates.Unchecked, OperatorError> {
+        do throws(OperatorError) {
+            let server = try await store.read(spec.provided.server)
+            let peer = try await store.read(spec.provided.peer)
+            let client = try await store.read(spec.provided.operator)
+            return .success(.init(server: server, peer: peer, operator: client))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    // MARK: - Delivering
+
+    /// Returns whether the clients and all members have their certificates.
+    private func distribute(_ record: ClusterRecord, _ problems: inout [String]) async -> Bool {
+        guard let issued else { return false }
+        let earlier = problems.count
+        var isComplete = true
+        do throws(OperatorError) {
+            if let clients = issued.clients { try await delivery.publish(clients) }
+            try await delivery.removeFiles(besides: record.members.map(\.name))
+        } catch {
+            problems.append(error.description)
+        }
+        for member in record.members where member.adopted == nil {
+            guard let files = issued.files(of: member.name) else {
+                problems.append("there is no valid certificate for \(member.name)")
+                continue
+            }
+            do throws(OperatorError) {
+                if try await delivery.deliver(files, to: member) != nil { isComplete = false }
+            } catch {
+                problems.append("cannot deliver certificates to \(member.name): \(error)")
+            }
+        }
+        return isComplete && problems.count == earlier
+    }
+}

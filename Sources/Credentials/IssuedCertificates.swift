@@ -1,0 +1,92 @@
+import ClusterAPI
+import PKI
+import Planning
+
+/// A certificate in use.
+struct Leaf: Hashable, Sendable, Codable {
+    let pair: KeyPair
+    /// The names that it was requested with. A certificate may spell them differently.
+    let names: [String]
+}
+
+/// The certificates that members and clients have, or are about to get. It contains no CA key.
+struct IssuedCertificates: Hashable, Sendable, Codable {
+    struct Member: Hashable, Sendable, Codable {
+        let server: Leaf
+        let peer: Leaf
+    }
+
+    let trust: Trust
+    let `operator`: Leaf?
+    let application: Leaf?
+    /// By name. A member is absent while no valid certificate can be had for it.
+    let members: [String: Member]
+
+    /// The certificates that the state calls for. Held ones are kept unless they are due for
+    /// renewal, invalid, damaged, from another CA or for other names.
+    init(
+        by state: AuthorityState,
+        for needs: CertificateNeeds,
+        keeping held: IssuedCertificates?,
+        at now: Int64
+    ) throws(PKIError) {
+        let trust = state.trust
+        func leaf(_ request: LeafRequest, _ held: Leaf?) throws(PKIError) -> Leaf? {
+            // The next issuer steps in for a new member that the current one cannot serve.
+            for issuer in [state.current, state.next].compactMap({ $0 }) {
+                let found = try issuer.leaf(for: request, held: held, lead: needs.lead, at: now)
+                if let found { return found }
+            }
+            return trust.accepted(held?.pair, for: request.purpose, at: now) == nil ? nil : held
+        }
+        var members: [String: Member] = [:]
+        for member in needs.members {
+            let before = held?.members[member.name]
+            guard let server = try leaf(member.server, before?.server),
+                let peer = try leaf(member.peer, before?.peer)
+            else { continue }
+            members[member.name] = Member(server: server, peer: peer)
+        }
+        let client = try leaf(LeafRequest.operator, held?.operator)
+        let application = try leaf(LeafRequest.application, held?.application)
+        self.trust = trust
+        self.operator = client
+        self.application = application
+        self.members = members
+    }
+
+    /// The earliest expiry among the certificates and their CAs.
+    var expiry: Int64? {
+        var leaves: [(Leaf?, Purpose)] = [(self.operator, .operator), (application, .application)]
+        for member in members.values {
+            leaves.append((member.server, .server))
+            leaves.append((member.peer, .peer))
+        }
+        var times: [Int64] = []
+        for (leaf, purpose) in leaves {
+            if let leaf, let time = trust.expiry(of: leaf.pair, for: purpose) { times.append(time) }
+        }
+        return times.min()
+    }
+
+    /// Nil if the operator has no certificate.
+    var clients: ClientCertificates? {
+        guard let own = self.operator else { return nil }
+        return ClientCertificates(
+            authorities: trust.bundle(for: .server),
+            operator: own.pair,
+            application: application?.pair
+        )
+    }
+
+    /// The CAs come first, so that a member never has a certificate whose CA it lacks.
+    func files(of name: String) -> [CertificateFile]? {
+        guard let member = members[name] else { return nil }
+        return [
+            CertificateFile(name: "client-ca.pem", content: trust.bundle(for: .server)),
+            CertificateFile(name: "peer-ca.pem", content: trust.bundle(for: .peer)),
+            CertificateFile(name: "server.pem", content: member.server.pair.combined),
+            CertificateFile(name: "peer.pem", content: member.peer.pair.combined),
+        ]
+    }
+}

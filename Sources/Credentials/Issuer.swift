@@ -1,0 +1,105 @@
+import PKI
+
+/// Where certificates come from.
+enum Issuer: Hashable, Sendable, Codable {
+    /// The operator's CAs. They are separate so that no client certificate opens a peer port.
+    case own(client: KeyPair, peer: KeyPair)
+    /// The last provided certificates that passed validation.
+    case provided(certificates: ProvidedCertificates)
+    /// CAs whose keys are lost. Their certificates work until they expire.
+    case lost(trust: Trust)
+
+    /// One year, in seconds.
+    static let leafValidity: Int64 = 365 * 86400
+
+    /// New CAs. The time in their names tells them from their predecessors.
+    static func create(at now: Int64) throws(PKIError) -> Issuer {
+        let client = try CertificateAuthority.create(name: "etcd client CA \(now)", now: now)
+        let peer = try CertificateAuthority.create(name: "etcd peer CA \(now)", now: now)
+        return .own(
+            client: KeyPair(certificate: client.certificate, key: client.key),
+            peer: KeyPair(certificate: peer.certificate, key: peer.key)
+        )
+    }
+
+    var trust: Trust {
+        switch self {
+        case .own(let client, let peer):
+            Trust(client: [client.certificate], peer: [peer.certificate])
+        case .provided(let certificates): certificates.trust
+        case .lost(let trust): trust
+        }
+    }
+
+    /// The operator's own CA certificates; empty if it has none, or one does not match its key.
+    var ownAuthorities: [Certificate] {
+        guard case .own(let client, let peer) = self else { return [] }
+        let intact = [client, peer].compactMap { pair -> Certificate? in
+            guard let certificate = try? Certificate(pem: pair.certificate) else { return nil }
+            return certificate.matches(key: pair.key) ? certificate : nil
+        }
+        return intact.count == 2 ? intact : []
+    }
+
+    var isDamaged: Bool {
+        guard case .own = self else { return false }
+        return ownAuthorities.isEmpty
+    }
+
+    /// The time from which this issuer can no longer keep the cluster running.
+    ///
+    /// - Parameter issued: The certificates in use.
+    func deadline(_ issued: IssuedCertificates?, at now: Int64) -> Int64 {
+        switch self {
+        case .own:
+            let authorities = ownAuthorities
+            if authorities.contains(where: { now < $0.notBefore }) { return now }
+            return authorities.map(\.notAfter).min() ?? now
+        case .provided(let certificates):
+            return certificates.expiry ?? now
+        case .lost:
+            return issued?.expiry ?? now
+        }
+    }
+
+    /// A certificate from this issuer: the held one for as long as it will do. Nil if the issuer
+    /// cannot supply one.
+    ///
+    /// - Parameter lead: How long before its expiry a certificate is renewed, in seconds.
+    func leaf(
+        for request: LeafRequest,
+        held: Leaf?,
+        lead: Int64,
+        at now: Int64
+    ) throws(PKIError) -> Leaf? {
+        switch self {
+        case .provided(let certificates):
+            return certificates.pair(for: request).map { Leaf(pair: $0, names: []) }
+        case .lost(let trust):
+            return trust.accepted(held?.pair, for: request.purpose, at: now) == nil ? nil : held
+        case .own(let client, let peer):
+            if let held, held.names == request.names,
+                let parsed = trust.accepted(held.pair, for: request.purpose, at: now),
+                now < parsed.renewalTime(lead: lead)
+            {
+                return held
+            }
+            let signer = request.purpose == .peer ? peer : client
+            let authority = try CertificateAuthority(
+                certificate: signer.certificate,
+                key: signer.key
+            )
+            let made = try authority.issue(
+                name: request.commonName,
+                hosts: request.names,
+                usages: request.usages,
+                validity: .seconds(Issuer.leafValidity),
+                now: now
+            )
+            let pair = KeyPair(certificate: made.certificate, key: made.key)
+            // With a wrong clock the CA itself is not valid, and the held certificate is better.
+            try trust.check(pair, for: request.purpose, at: now)
+            return Leaf(pair: pair, names: request.names)
+        }
+    }
+}

@@ -1,0 +1,52 @@
+import ClusterAPI
+import PKI
+import Planning
+
+/// A certificate that the cluster needs.
+struct LeafRequest: Hashable, Sendable {
+    let purpose: Purpose
+    /// The address at which the member is dialed; nil for a client.
+    let host: String?
+    /// The subject alternative names of a certificate that the operator issues.
+    let names: [String]
+
+    static let `operator` = LeafRequest(purpose: .operator, host: nil, names: [])
+    static let application = LeafRequest(purpose: .application, host: nil, names: [])
+
+    /// etcd takes the common name as a user name. `etcdctl user add` splits its argument at a
+    /// colon, so no user gets this name by accident.
+    var commonName: String { "etcd-operator:\(purpose.rawValue)" }
+
+    /// etcd's gateway dials its own member with the server certificate.
+    var usages: [CertificateAuthority.Usage] { host == nil ? [.client] : [.server, .client] }
+
+    static func peer(at slot: ClusterRecord.Slot) -> LeafRequest {
+        LeafRequest(purpose: .peer, host: slot.address, names: spellings(of: slot.address, slot))
+    }
+
+    static func server(
+        at slot: ClusterRecord.Slot,
+        cluster: ClusterName,
+        extraNames: [String]
+    ) -> LeafRequest {
+        var names = spellings(of: slot.address, slot)
+        if let domain = slot.domain {
+            // The domain is that of the headless Service; the client Service is beside it.
+            let zone = domain.drop { $0 != "." }
+            let service = cluster.name
+            names += [service, "\(service).\(cluster.namespace)"]
+            names += spellings(of: service + zone, slot) + spellings(of: domain, slot)
+        }
+        names += ["localhost", "127.0.0.1", "::1"] + extraNames
+        return LeafRequest(purpose: .server, host: slot.address, names: Set(names).sorted())
+    }
+
+    /// A name in a Kubernetes cluster is dialed with and without the cluster's DNS suffix.
+    private static func spellings(of name: String, _ slot: ClusterRecord.Slot) -> [String] {
+        guard slot.domain != nil else { return [name] }
+        if name.hasSuffix(".svc") { return [name, name + ".cluster.local"] }
+        let labels = name.split(separator: ".")
+        guard let index = labels.lastIndex(of: "svc") else { return [name] }
+        return [labels[...index].joined(separator: "."), name]
+    }
+}
