@@ -37,12 +37,7 @@ package final class AgentDaemon: Sendable {
             identity,
             volume: root,
             processes: LocalRuntime(root: root.root, events: events),
-            tools: MemberTools(
-                events: events,
-                programs: programs,
-                members: members,
-                disk: root.disk
-            ),
+            tools: MemberTools(events: events, programs: programs, disk: root.disk),
             programs: programs,
             etcd: etcd,
             clocks: .machine,

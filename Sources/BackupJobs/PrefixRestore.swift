@@ -3,6 +3,7 @@ import EtcdClient
 import EtcdProto
 import FoundationEssentials
 package import Machine
+import MemberClient
 import NIOPosix
 import Storage
 
@@ -139,9 +140,7 @@ package struct PrefixRestore {
     }
 
     private func client() -> EtcdClient {
-        EtcdClient(endpoint: endpoint, group: MultiThreadedEventLoopGroup.singleton) {
-            [cluster] in try cluster.user()
-        }
+        cluster.access.client(of: endpoint, group: MultiThreadedEventLoopGroup.singleton)
     }
 
     /// What goes into one transaction; nil at the end.

@@ -26,12 +26,13 @@ package final class RestoreDrill: Sendable {
 
     private let runner: ToolRunner
     private let tools: MemberTools
-    private let members: EtcdMembers
     private let snapshots: SnapshotReader
     private let memberBinary: String?
     /// What the member runs.
     private let program: String
     private let isEtcd: Bool
+    /// False for a pinned `etcd-member` that runs without TLS, because it may predate it.
+    private let usesTLS: Bool
     /// The member, while it serves.
     private let process = Mutex<ToolProcess?>(nil)
 
@@ -53,20 +54,22 @@ package final class RestoreDrill: Sendable {
             events: events
         )
         runner = ToolRunner(events: events)
-        members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton)
-        tools = MemberTools(events: events, programs: programs, members: members, disk: FileDisk())
+        tools = MemberTools(events: events, programs: programs, disk: FileDisk())
         snapshots = try SnapshotReader(memberBinary: memberBinary)
         self.memberBinary = memberBinary
         if let record, let launch = record.members.compactMap({ $0.lastGood ?? $0.launch }).last {
             program = try programs.path(of: launch, in: record)
             isEtcd = !launch.isEmbedded
+            usesTLS = !launch.isEmbedded || launch.tls != nil
         } else if programs.path(of: engine).isEmpty {
             // An etcd that comes from an image has no binary in the work Pod.
             program = programs.embeddedPath
             isEtcd = false
+            usesTLS = true
         } else {
             program = programs.path(of: engine)
             isEtcd = if case .etcd = engine { true } else { false }
+            usesTLS = true
         }
     }
 
@@ -108,7 +111,11 @@ package final class RestoreDrill: Sendable {
             let size = try FileDisk().status(path)?.size ?? 0
             try FileDisk().checkRoom(for: 2 * size, to: "restore \(past.name) in", folder)
         }
-        let member = LoneMember("drill", on: folder + "/data")
+        let member = try LoneMember(
+            "drill",
+            on: folder + "/data",
+            certificateIn: usesTLS ? folder : nil
+        )
         try await tools.restore(
             FirstMember(
                 snapshot: path,
@@ -168,15 +175,15 @@ package final class RestoreDrill: Sendable {
         log: String
     ) async throws(OperatorError) {
         let running = process.withLock { $0 }
-        guard let running, await member.revision(of: running, members) != nil else {
+        guard let running, await member.revision(of: running) != nil else {
             throw OperatorError(
                 .process,
                 "the member restored from \(name) did not become healthy",
                 at: log
             )
         }
-        let client = EtcdClient(
-            endpoint: member.clientURL,
+        let client = member.access.client(
+            of: member.clientURL,
             group: MultiThreadedEventLoopGroup.singleton
         )
         let difference: String?

@@ -2,8 +2,6 @@ import Backup
 package import ClusterAPI
 package import Controller
 package import Machine
-import MemberClient
-import NIOPosix
 package import Planning
 import Storage
 
@@ -56,12 +54,7 @@ package struct RestoreJob: Sendable {
             on: state.disk,
             events: events
         )
-        let tools = MemberTools(
-            events: events,
-            programs: programs,
-            members: EtcdMembers(group: MultiThreadedEventLoopGroup.singleton),
-            disk: state.disk
-        )
+        let tools = MemberTools(events: events, programs: programs, disk: state.disk)
         self.init(
             of: cluster,
             in: state,

@@ -191,6 +191,10 @@ package actor ClusterWorker {
         seen.outOfReach = spec.readError
         seen.backupRequests = spec.backupRequests.map(\.metadata.name)
         seen.runningStep = backgroundStep?.step
+        // First, because the probes need the operator's certificate.
+        if case .read(let known) = record {
+            seen.certificates = await executor.certificates?.reconcile(known, at: now.wall)
+        }
         if let jump = observer.history.clockJump(at: now) { await reporter.reportClockJump(jump) }
         return await observer.observe(
             seen,

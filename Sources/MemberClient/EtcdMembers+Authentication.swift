@@ -2,7 +2,6 @@ import EtcdClient
 import EtcdProto
 import FoundationEssentials
 import NIOCore
-import NIOPosix
 
 extension EtcdMembers {
     package func requiresAuthentication(at urls: [String]) async -> Bool {
@@ -12,14 +11,15 @@ extension EtcdMembers {
         request.serializable = true
         for url in urls {
             // A shared client may hold a token, which would hide the refusal.
-            let client = EtcdClient(endpoint: url, group: MultiThreadedEventLoopGroup.singleton)
+            let client = access.anonymous.client(of: url, group: group)
             var isRefused: Bool?
             do throws(EtcdClientError) {
                 _ = try await client.range(request, timeout: .seconds(2))
                 isRefused = false
             } catch {
                 // After any other error the next member decides.
-                if "\(error.status)".contains("user name is empty") { isRefused = true }
+                let texts = ["user name is empty", "permission denied"]
+                if texts.contains(where: "\(error.status)".contains) { isRefused = true }
             }
             await client.close()
             if let isRefused { return isRefused }

@@ -7,8 +7,8 @@ import Synchronization
 
 /// Members that are reached over the network.
 package final class EtcdMembers: Members {
-    private let group: any EventLoopGroup
-    private let user: EtcdUser.Source?
+    let group: any EventLoopGroup
+    let access: ClusterAccess
     private let clients = Mutex<[String: EtcdClient]>([:])
     /// Of members that somebody else runs. At such a URL there may be anybody, who is not to learn
     /// the operator's password.
@@ -17,10 +17,9 @@ package final class EtcdMembers: Members {
     /// A defragmentation or compaction takes as long as the store is large.
     private static let longTimeout = TimeAmount.minutes(10)
 
-    /// - Parameter user: Who the operator is to members that ask; nil: nobody.
-    package init(group: any EventLoopGroup, user: EtcdUser.Source? = nil) {
+    package init(group: any EventLoopGroup, access: ClusterAccess = ClusterAccess()) {
         self.group = group
-        self.user = user
+        self.access = access
         knocks = Knocks(group: group)
     }
 
@@ -214,7 +213,7 @@ package final class EtcdMembers: Members {
 
     /// A client of its own, for what takes long.
     package func streamer(of url: String) -> EtcdClient {
-        .forSnapshots(endpoint: url, group: group, user: user)
+        access.streamingClient(of: url, group: group)
     }
 
     private func close(where isGone: (String) -> Bool) async {
@@ -229,7 +228,7 @@ package final class EtcdMembers: Members {
 
     private func anonymousClient(_ url: String) -> EtcdClient {
         anonymousClients.withLock { clients in
-            let client = clients[url] ?? EtcdClient(endpoint: url, group: group)
+            let client = clients[url] ?? access.anonymous.client(of: url, group: group)
             clients[url] = client
             return client
         }
@@ -238,7 +237,7 @@ package final class EtcdMembers: Members {
     private func client(_ url: String) -> EtcdClient {
         clients.withLock { clients in
             if let client = clients[url] { return client }
-            let client = EtcdClient(endpoint: url, group: group, user: user)
+            let client = access.client(of: url, group: group)
             clients[url] = client
             return client
         }

@@ -156,10 +156,12 @@ struct MemberProbe {
 
     /// etcd's texts are part of its API, and name the cause more exactly than the code.
     private static func verdict(_ error: EtcdClientError, answered: Bool) -> Probe.Verdict {
+        // The member is alive, and may be serving clients that have other certificates.
+        if error.isHandshakeFailure { return .denied }
         let text = "\(error.status)"
         let refusals = [
             "Unauthenticated", "PermissionDenied", "auth: ", "user name is empty",
-            "authentication failed",
+            "authentication failed", "user name not found",
         ]
         if refusals.contains(where: text.contains) { return .denied }
         let leaderless = ["no leader", "leader changed", "request timed out"]

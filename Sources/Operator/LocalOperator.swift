@@ -287,20 +287,14 @@ package final class LocalOperator: Sendable {
         -> LocalWorker
     {
         let cluster = directory.cluster(name)
-        let members = EtcdMembers(of: cluster, group: group)
         return LocalWorker(
             cluster,
             trash: directory.root + "/trash",
             catalog: { [specs] in specs.current },
             processes: runtime,
-            members: members,
+            members: EtcdMembers(of: cluster, group: group),
             programs: programs,
-            tools: MemberTools(
-                events: events,
-                programs: programs,
-                members: members,
-                disk: directory.disk
-            ),
+            tools: MemberTools(events: events, programs: programs, disk: directory.disk),
             ports: ports,
             ballast: ballast,
             backupWork: BackupProcess(

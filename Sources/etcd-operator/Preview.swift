@@ -7,17 +7,16 @@ import Planning
 /// What edits of specs would do to the clusters of a state directory, judged as the operator does.
 struct Preview {
     private let directory: StateDirectory
-    private let admission: Admission
+    private let programs: MemberProgram
 
     init(_ directory: StateDirectory) throws(OperatorError) {
         self.directory = directory
-        let programs = MemberProgram(
+        programs = MemberProgram(
             folder: directory.root + "/bin",
             embedded: nil,
             on: directory.disk,
             events: try FileEvents()
         )
-        admission = Admission(programs: programs)
     }
 
     /// Why a cluster that is there would not get this spec; empty when it would.
@@ -27,6 +26,7 @@ struct Preview {
         do throws(SpecProblem) {
             let spec = try wanted.cluster(for: record).spec
             if spec == record.accepted.spec { return [] }
+            let admission = Admission(programs: programs, of: directory.cluster(wanted.name))
             return await admission.problems(of: spec, in: record, status)
         } catch {
             return [error]

@@ -35,7 +35,8 @@ import Testing
 
     private func makeMembers(hasCredentials: Bool) -> EtcdMembers {
         let user: EtcdUser? = hasCredentials ? EtcdUser(parsing: "root:secret") : nil
-        return EtcdMembers(group: MultiThreadedEventLoopGroup.singleton) { user }
+        let access = ClusterAccess(user: { user })
+        return EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
     }
 
     private func probe(

@@ -16,7 +16,8 @@ import Testing
     ) async throws -> MemberLook {
         var look: MemberLook?
         try await AnsweringMember.with(change) { member in
-            let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton) { user }
+            let access = ClusterAccess(user: { user })
+            let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
             look = await members.look(at: [member.url]).first
             await members.close()
         }

@@ -2,8 +2,6 @@ import ClusterAPI
 import Controller
 import Foundation
 import Machine
-import MemberClient
-import NIOPosix
 import Planning
 import Storage
 import StorageDoubles
@@ -42,7 +40,6 @@ import Testing
         let tools = MemberTools(
             events: try FileEvents(),
             programs: ScriptProgram(embeddedPath: path),
-            members: SilentMembers(),
             disk: FileDisk()
         )
         let copy = SurvivorCopy(
@@ -111,7 +108,6 @@ import Testing
         let tools = MemberTools(
             events: try FileEvents(),
             programs: ScriptProgram(embeddedPath: ""),
-            members: EtcdMembers(group: MultiThreadedEventLoopGroup.singleton),
             disk: FileDisk()
         )
         #expect(try await tools.salvage(copy).revision == 2)

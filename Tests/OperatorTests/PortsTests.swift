@@ -141,6 +141,9 @@ import Testing
         let resolved = try ListenAddress.resolve(in: arguments, host: "localhost")
         let listen = "--listen-peer-urls=http://127.0.0.1:\(slots[0].peerPort)"
         #expect(resolved == [listen, arguments[1]])
+        let both = ["--listen-client-urls=https://localhost:1,http://localhost:1"]
+        let expected = ["--listen-client-urls=https://127.0.0.1:1,http://127.0.0.1:1"]
+        #expect(try ListenAddress.resolve(in: both, host: "localhost") == expected)
     }
 
     @Test func `the holder of a port is found`() throws {

@@ -36,7 +36,7 @@ extension Executor {
                 at: volumes.location(of: name)
             )
         }
-        if let pending = try await runtime.provide(for: member) {
+        if let pending = try await provide(for: member, launch, record) {
             // The runtime prepares the member's place from the saved configuration.
             if member.launch != recorded { try await changeMembers(&record) { _ in } }
             return .notYet(pending)
@@ -68,6 +68,17 @@ extension Executor {
         )
         if let message = executable.replacement?.message { return .replacedBinary(message) }
         return .changed(from: "no process", to: started)
+    }
+
+    /// Makes ready what a start needs. Returns what it has to wait for; nil if it can go ahead.
+    private func provide(
+        for member: ClusterRecord.Member,
+        _ launch: LaunchRecord,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) -> String? {
+        if let pending = try await runtime.provide(for: member) { return pending }
+        guard launch.tls != nil, let certificates else { return nil }
+        return try await certificates.provide(for: member, in: record, at: clocks.wallNow())
     }
 
     /// Configures a new learner with the current member list.

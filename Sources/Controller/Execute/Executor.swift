@@ -9,6 +9,8 @@ package struct Executor: Sendable {
     let volumes: any Volumes
     let members: any Members
     let programs: any ProgramStore
+    /// Nil if the runtime supports no TLS.
+    let certificates: (any Certificates)?
     let clocks: Clocks
     /// Never returns the same value twice.
     let newUID: @Sendable () -> String
@@ -20,6 +22,7 @@ package struct Executor: Sendable {
         volumes: any Volumes,
         members: any Members,
         programs: any ProgramStore,
+        certificates: (any Certificates)? = nil,
         clocks: Clocks,
         newUID: @escaping @Sendable () -> String = randomUID,
         logger: Logger
@@ -29,6 +32,7 @@ package struct Executor: Sendable {
         self.volumes = volumes
         self.members = members
         self.programs = programs
+        self.certificates = certificates
         self.clocks = clocks
         self.newUID = newUID
         self.logger = logger

@@ -17,15 +17,12 @@ package enum ListenAddress {
     ) throws(OperatorError) -> [String] {
         guard isName(host) else { return arguments }
         let address = try of(host)
-        let prefixes = ["client", "peer"].map { "--listen-\($0)-urls=http://" }
+        let flags = ["--listen-client-urls=", "--listen-peer-urls="]
+        let literal = address.contains(":") ? "[\(address)]" : address
         return arguments.map { argument in
-            for prefix in prefixes where argument.hasPrefix("\(prefix)\(host):") {
-                guard let port = Int(argument.dropFirst(prefix.count + host.count + 1)) else {
-                    break
-                }
-                return prefix + hostPort(address, port)
-            }
-            return argument
+            guard flags.contains(where: argument.hasPrefix) else { return argument }
+            // A port that serves both schemes has two URLs.
+            return argument.replacing("://\(host):", with: "://\(literal):")
         }
     }
 

@@ -6,18 +6,11 @@ package import Storage
 package struct MemberTools: RecoveryTools {
     private let runner: ToolRunner
     private let programs: any ProgramStore
-    private let members: any Members
     private let disk: any Disk
 
-    package init(
-        events: FileEvents,
-        programs: any ProgramStore,
-        members: any Members,
-        disk: any Disk
-    ) {
+    package init(events: FileEvents, programs: any ProgramStore, disk: any Disk) {
         runner = ToolRunner(events: events)
         self.programs = programs
-        self.members = members
         self.disk = disk
     }
 
@@ -72,13 +65,13 @@ package struct MemberTools: RecoveryTools {
                 at: copy.data
             )
         }
-        let member = LoneMember(copy.name, on: copy.data)
+        let member = try LoneMember(copy.name, on: copy.data, certificateIn: copy.folder)
         let log = copy.folder + "/forced.log"
         let database = copy.data + "/member/snap/db"
         var known: Int64?
         while true {
             let process = try member.start(etcd, ["--force-new-cluster"], by: runner, log: log)
-            var revision = await member.revision(of: process, members)
+            var revision = await member.revision(of: process)
             try await process.end(patience: .seconds(60))
             if Task.isCancelled { throw OperatorError(.process, "the operator is stopping") }
             if revision == nil {

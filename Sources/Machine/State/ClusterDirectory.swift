@@ -12,6 +12,7 @@ package import Storage
 ///     journal.jsonl        one line for each change that was made
 ///     events.jsonl         what happened, as `etcd-operator events` shows it
 ///     underway.json        changes under way, for the journal of the next operator
+///     pki/                 CertificateDirectory
 ///     backup/              BackupDirectory
 ///     restore/             what a restore begins with (PreparedRestore)
 ///     recovery/            copies that a recovery works on

@@ -32,8 +32,9 @@ extension ClusterDirectory {
     package func etcdctlUser(at endpoints: [String]) async throws(OperatorError) -> String? {
         guard let user = try user() else { return nil }
         if let line = user.untrimmedLine, let exact = EtcdUser(parsing: line) {
+            let group = MultiThreadedEventLoopGroup.singleton
             for url in endpoints {
-                let client = EtcdClient(endpoint: url, group: MultiThreadedEventLoopGroup.singleton)
+                let client = access.anonymous.client(of: url, group: group)
                 let isAccepted = await client.accepts(exact, timeout: .seconds(2))
                 await client.close()
                 if isAccepted { return line }
@@ -59,6 +60,6 @@ package func etcdUser(inFile bytes: [UInt8]) -> EtcdUser? {
 extension EtcdMembers {
     /// The members of a cluster, to which the operator is who the spec says.
     package convenience init(of cluster: ClusterDirectory, group: any EventLoopGroup) {
-        self.init(group: group) { try cluster.user() }
+        self.init(group: group, access: cluster.access)
     }
 }

@@ -1,5 +1,6 @@
 import ClusterAPI
 package import Controller
+import Credentials
 package import Logging
 package import Machine
 package import Planning
@@ -50,12 +51,14 @@ package struct LocalWorker: Sendable {
             clocks: clocks,
             logger: logger
         )
+        let pki = directory.certificates
         let executor = Executor(
             records: DirectoryRecords(directory),
             runtime: runtime,
             volumes: volumes,
             members: members,
             programs: programs,
+            certificates: CertificateManager(store: pki, delivery: pki),
             clocks: clocks,
             newUID: newUID,
             logger: logger

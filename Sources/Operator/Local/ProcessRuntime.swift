@@ -94,6 +94,10 @@ package final class ProcessRuntime: Runtime {
         let files = directory.member(member.name)
         // The data's path is not recorded, because the state directory may be moved.
         command += ["--data-dir=\(files.data)", "--initial-cluster-state=\(state.rawValue)"]
+        if let tls = (member.next ?? member.launch)?.tls {
+            let certificates = directory.certificates.directory(of: member.name)
+            command += tls.fileArguments(directory: certificates)
+        }
         let id = try processes.start(binary, command, data: files.data, log: files.log)
         return "process \(id)"
     }

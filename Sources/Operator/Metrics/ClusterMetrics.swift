@@ -126,6 +126,9 @@ package enum ClusterMetrics {
         Metric("db_size_bytes", "Size of the largest member database.") {
             one($0.status.dbSize)
         },
+        Metric("certificate_expiry_timestamp_seconds", "Earliest expiry of a certificate in use.") {
+            one($0.status.tls?.expiresAt?.seconds)
+        },
     ]
 
     private static let backups = [

@@ -1,0 +1,147 @@
+import ClusterAPI
+import Controller
+import Credentials
+import Machine
+import PKI
+import Planning
+import Storage
+import StorageDoubles
+import Testing
+
+@Suite struct CertificateIssuingTests {
+    @Test func `a client certificate opens the client port and not the peer port`() async throws {
+        let bench = try CertificateBench()
+        let observed = try await bench.reconcile()
+        #expect(observed.problem == nil && observed.rotation == nil)
+        #expect(observed.expiresAt?.seconds == bench.now + 365 * CertificateBench.day)
+        #expect(try bench.canConnect())
+        let clients = try await bench.cluster.certificates.clientCertificates()
+        let application = try #require(clients?.application)
+        let chain = application.certificate
+        let clientCA = try bench.file("client-ca.pem")
+        let peerCA = try bench.file("peer-ca.pem")
+        #expect(bench.verifies(chain, by: clientCA, as: .client))
+        #expect(!bench.verifies(chain, by: clientCA, as: .server))
+        #expect(!bench.verifies(chain, by: peerCA, as: .client))
+        #expect(try Certificate(pem: chain).commonName == "etcd-operator:application")
+        #expect(!"\(application) \(String(reflecting: clients))".contains("PRIVATE KEY"))
+        #expect(!(clientCA + peerCA).contains("PRIVATE KEY"))
+    }
+
+    @Test func `members with a domain get the names of their Services`() async throws {
+        let slot = ClusterRecord.Slot(member: "orders-0", domain: "orders-peers.shop.svc")
+        let bench = try CertificateBench(slots: [slot])
+        try await bench.reconcile()
+        let own = [slot.address, slot.address + ".cluster.local"]
+        let shared = ["orders", "orders.shop", "orders.shop.svc", "orders.shop.svc.cluster.local"]
+        let server = try bench.certificate("server.pem")
+        for host in own + shared + ["localhost", "127.0.0.1", "::1"] {
+            #expect(server.covers(host: host), "\(host)")
+        }
+        #expect(try bench.certificate("peer.pem").hosts == own)
+    }
+
+    @Test func `a certificate is renewed when rotateBefore is reached, and not earlier`()
+        async throws
+    {
+        let bench = try CertificateBench()
+        let hash = try await bench.roll().trustHash
+        let first = try bench.file("server.pem")
+        bench.pass(days: 334)
+        bench.restartOperator()
+        try await bench.reconcile()
+        #expect(try bench.file("server.pem") == first)
+        bench.pass(days: 1)
+        let observed = try await bench.reconcile()
+        #expect(try bench.file("server.pem") != first)
+        #expect(observed.trustHash == hash)
+        #expect(observed.expiresAt?.seconds == bench.now + 365 * CertificateBench.day)
+    }
+
+    @Test func `a rotateBefore longer than the validity renews nothing in a loop`() async throws {
+        let bench = try CertificateBench()
+        bench.tls.rotateBefore = .seconds(5_000 * CertificateBench.day)
+        try await bench.roll()
+        let syncs = bench.disk.syncs
+        bench.pass(days: 1)
+        let observed = try await bench.reconcile()
+        #expect(observed.rotation == nil)
+        #expect(bench.disk.syncs == syncs)
+    }
+
+    @Test func `expired and not yet valid certificates are reissued`() async throws {
+        let bench = try CertificateBench()
+        let hash = try await bench.roll().trustHash
+        for days: Int64 in [400, -100] {
+            bench.pass(days: days)
+            #expect(try !bench.canConnect())
+            let observed = try await bench.reconcile()
+            #expect(observed.trustHash == hash)
+            #expect(try bench.canConnect())
+        }
+    }
+
+    @Test func `a clock before the CA's time replaces nothing`() async throws {
+        let bench = try CertificateBench()
+        let hash = try await bench.roll().trustHash
+        let server = try bench.file("server.pem")
+        bench.pass(days: -2)
+        let observed = try await bench.reconcile()
+        #expect(observed.problem?.contains("check the clock") == true)
+        #expect(observed.trustHash == hash)
+        #expect(try bench.file("server.pem") == server)
+    }
+
+    @Test func `missing and damaged files are repaired under the same CAs`() async throws {
+        let bench = try CertificateBench()
+        let hash = try await bench.roll().trustHash
+        try bench.disk.removeAll(bench.pki + "/members/orders-1")
+        for path in ["members/orders-0/peer.pem", "operator/tls.pem", "issued.json"] {
+            try bench.write("damaged", to: "\(bench.pki)/\(path)")
+        }
+        bench.restartOperator()
+        let observed = try await bench.reconcile()
+        #expect(observed.trustHash == hash)
+        #expect(try bench.canConnect())
+    }
+
+    @Test func `a new name reissues only the server certificates`() async throws {
+        let bench = try CertificateBench()
+        try await bench.roll()
+        let peer = try bench.file("peer.pem")
+        bench.tls.extraNames = ["etcd.example.com"]
+        try await bench.reconcile()
+        #expect(try bench.certificate("server.pem").covers(host: "etcd.example.com"))
+        #expect(try bench.file("peer.pem") == peer)
+    }
+
+    @Test func `files follow the members that join and leave`() async throws {
+        let bench = try CertificateBench()
+        try await bench.roll()
+        bench.record.allocateMember(in: .init(address: "192.0.2.2", block: 23_790, number: 2))
+        bench.record.forget("orders-0")
+        try await bench.reconcile()
+        #expect(try bench.disk.list(bench.pki + "/members") == ["orders-1", "orders-2"])
+        #expect(try bench.certificate("peer.pem", of: "orders-2").hosts == ["192.0.2.2"])
+    }
+
+    @Test func `certificates that cannot be stored are not delivered`() async throws {
+        let bench = try CertificateBench()
+        let hash = try await bench.roll().trustHash
+        bench.tls.rotateCA = "now"
+        bench.disk.failSync()
+        let observed = try await bench.reconcile()
+        #expect(observed.problem != nil)
+        #expect(observed.trustHash == hash)
+        #expect(try bench.trustedCount() == 1)
+    }
+
+    @Test func `a document of a newer format is left alone`() async throws {
+        let bench = try CertificateBench()
+        try await bench.roll()
+        try bench.write("{\"format\":2}", to: bench.pki + "/authority.json")
+        let observed = try await bench.reconcile()
+        #expect(observed.problem?.contains("unknown format 2") == true)
+        #expect(try bench.text("authority.json") == "{\"format\":2}")
+    }
+}
