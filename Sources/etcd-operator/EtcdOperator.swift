@@ -46,7 +46,7 @@ struct EtcdOperator: AsyncParsableCommand {
             Run.self, Validate.self, Apply.self, Wait.self,
             Get.self, Describe.self, Plan.self, Diff.self, Events.self,
             Journal.self, Logs.self, Metrics.self, Endpoints.self, Exec.self, Scale.self,
-            RolloutCommands.self,
+            CredentialsCommand.self, RolloutCommands.self,
             Down.self, Up.self, Delete.self, BackupCommands.self, Restore.self,
             ChaosCommands.self, Explain.self, Convert.self, Crd.self, ControllerCommand.self,
             AgentCommand.self, Version.self,

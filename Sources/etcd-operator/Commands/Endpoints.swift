@@ -6,7 +6,8 @@ struct Endpoints: ParsableCommand {
         abstract: "Print a cluster's client URLs.",
         discussion: """
             Prints the URLs on one line, separated by commas, as etcdctl's --endpoints expects. \
-            Does not need a running operator.
+            Does not need a running operator. For https URLs, `credentials` writes the \
+            certificates.
 
             EXAMPLES
               # Read a key with etcdctl

@@ -17,9 +17,12 @@ struct Exec: AsyncParsableCommand {
             If the cluster runs real etcd and has spec.auth.credentialsFile, also sets \
             ETCDCTL_USER, unless it is already set.
 
-            If the command's arguments include --endpoints or --user, the matching variable is \
-            unset, because etcdctl rejects having both. Flags inside a quoted shell script are not \
-            detected.
+            If the cluster uses TLS, also sets ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY to the \
+            operator's files, unless they are already set.
+
+            If the command's arguments include a flag such as --endpoints or --user, the matching \
+            variable is unset, because etcdctl rejects having both. Flags inside a quoted shell \
+            script are not detected.
 
             EXAMPLES
               # Write a key
@@ -124,11 +127,30 @@ struct Exec: AsyncParsableCommand {
         return [best?.clientURL ?? endpoints[0]]
     }
 
+    /// etcdctl uses TLS for all endpoints or for none, so while members differ it gets those that
+    /// have TLS.
+    private func prepareTLS(for urls: [String], _ cluster: ClusterDirectory) throws -> [String] {
+        let secure = urls.filter { $0.hasPrefix("https://") }
+        guard !secure.isEmpty else { return urls }
+        let files = try cluster.operatorFiles()
+        let paths = ["cacert": files.authorities, "cert": files.certificate, "key": files.key]
+        for (flag, path) in paths {
+            let variable = "ETCDCTL_" + flag.uppercased()
+            if says("--\(flag)") {
+                _ = unsafe unsetenv(variable)
+            } else {
+                _ = unsafe setenv(variable, path, 0)
+            }
+        }
+        return secure
+    }
+
     func run() async throws {
         let directory = try state.open()
         let member = try namedMember(in: directory)
         let name = try member?.cluster ?? directory.cluster(named: words, namespace)
-        let endpoints = try clientURLs(of: try directory.resource(name), member: member?.name)
+        let urls = try clientURLs(of: try directory.resource(name), member: member?.name)
+        let endpoints = try prepareTLS(for: urls, directory.cluster(name))
         if says("--endpoints") {
             _ = unsafe unsetenv("ETCDCTL_ENDPOINTS")
         } else {

@@ -49,7 +49,16 @@ struct ClusterDescription {
             layout.pair("Last change", status.map { "\($0.updated)" } ?? "never"),
             presence,
             layout.pair("Endpoints", status?.endpoints ?? []),
+            tls,
         ].joined()
+    }
+
+    private var tls: String {
+        guard let tls = cluster.status?.tls else { return "" }
+        let until: String = tls.expiresAt.map { ", valid until \($0)" } ?? ""
+        var lines = [tls.mode.rawValue + until]
+        if let rotation = tls.rotation { lines.append(rotation) }
+        return layout.pair("TLS", lines)
     }
 
     private var conditions: String {

@@ -86,6 +86,11 @@ struct RunReport {
     private func announcement(of name: ClusterName, _ status: ClusterStatus) -> [Line] {
         let endpoints = status.endpoints.joined(separator: ",")
         let state = stateOption.isEmpty ? "" : " \(stateOption)"
+        // `exec` supplies the certificates.
+        let client =
+            endpoints.contains("https://")
+            ? "etcd-operator exec \(name.argument)\(state) -- etcdctl"
+            : "ETCDCTL_API=3 etcdctl --endpoints=\(endpoints)"
         return [
             "",
             terminal.bold(
@@ -97,7 +102,7 @@ struct RunReport {
             "",
             "  Try it (ETCDCTL_API=3 is needed only for etcdctl older than 3.4):",
             "",
-            "    ETCDCTL_API=3 etcdctl --endpoints=\(endpoints) put hello world",
+            "    \(client) put hello world",
             "",
             "  In another terminal:",
             "    etcd-operator get etcdclusters -A\(state)",

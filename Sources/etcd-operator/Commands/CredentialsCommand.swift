@@ -1,0 +1,80 @@
+import ArgumentParser
+import ClusterAPI
+import Controller
+import Credentials
+import Machine
+import Planning
+import Storage
+
+struct CredentialsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "credentials",
+        abstract: "Write the TLS files that a cluster's clients need.",
+        discussion: """
+            Writes ca.crt, tls.crt and tls.key, readable only by you, and replaces files with \
+            those names. If spec.tls.mode is Provided, writes only ca.crt. Does not need a running \
+            operator.
+
+            Run it again after a renewal, and in each stage of a CA rotation.
+
+            EXAMPLES
+              # Give an application its certificate
+              etcd-operator credentials secure --output-dir /etc/shop/etcd
+            """
+    )
+
+    @Argument(help: clusterHelp, completion: .clusterNames)
+    var words: [String]
+
+    @Option(
+        help: ArgumentHelp("The directory to write to; created if absent.", valueName: "directory"),
+        completion: .directory
+    )
+    var outputDir: String
+
+    @OptionGroup var namespace: NamespaceOptions
+    @OptionGroup var state: StateOptions
+
+    func validate() throws {
+        _ = try ResourceKind.name(in: words)
+        if outputDir.isEmpty { throw ValidationError("--output-dir needs a directory") }
+    }
+
+    func run() async throws {
+        let name = namespace.name(try ResourceKind.name(in: words))
+        let directory = try state.open()
+        let resource = try directory.resource(name)
+        let cluster = directory.cluster(name)
+        guard try cluster.record()?.usesTLS ?? (resource.spec.tls.mode != .disabled) else {
+            throw CommandFailure(
+                .unsafe,
+                "\(name.argument) does not use TLS",
+                remedy: "set spec.tls.mode to Auto"
+            )
+        }
+        guard let clients = try await cluster.certificates.clientCertificates() else {
+            throw CommandFailure(
+                .failed,
+                "\(name.argument) has no certificates yet",
+                remedy: "run `etcd-operator describe \(name.argument)` to see why"
+            )
+        }
+        var files: [(name: String, text: String)] = [("ca.crt", clients.authorities)]
+        if let pair = clients.application {
+            files.append(("tls.key", pair.key))
+            files.append(("tls.crt", pair.certificate))
+        }
+        let output = absolutePath(outputDir)
+        do throws(DiskError) {
+            try FileDisk().createDirectory(output)
+            for file in files {
+                try FileDisk().replace("\(output)/\(file.name)", with: Array(file.text.utf8))
+            }
+        } catch {
+            throw CommandFailure(.failed, error.description, remedy: "check --output-dir")
+        }
+        var report = "wrote \(files.map(\.name).sorted().joined(separator: ", ")) to \(output)"
+        if clients.application == nil { report += "; get client certificates from your own CA" }
+        Terminal.standardOutput.write(report.escapingControls() + "\n")
+    }
+}
