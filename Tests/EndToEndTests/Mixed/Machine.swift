@@ -3,6 +3,7 @@ import EtcdProto
 import Foundation
 import NIOCore
 import NIOPosix
+import TLS
 import TestKit
 
 /// What a machine of a mixed cluster runs.
@@ -52,14 +53,27 @@ final class Machine {
     /// What its earlier processes have written.
     private var history = ""
 
-    init(_ kind: Kind, number: Int, ports: ArraySlice<Int>, folder: String, flags: [String]) {
+    /// - Parameter tls: Its client's settings, if both its URLs are https.
+    init(
+        _ kind: Kind,
+        number: Int,
+        ports: ArraySlice<Int>,
+        folder: String,
+        flags: [String],
+        tls: TLSSettings? = nil
+    ) {
+        let scheme = tls == nil ? "http" : "https"
         self.kind = kind
         self.flags = flags
         name = "m\(number)"
-        client = "http://127.0.0.1:\(ports[ports.startIndex])"
-        peer = "http://127.0.0.1:\(ports[ports.startIndex + 1])"
+        client = "\(scheme)://127.0.0.1:\(ports[ports.startIndex])"
+        peer = "\(scheme)://127.0.0.1:\(ports[ports.startIndex + 1])"
         data = "\(folder)/\(name)"
-        etcd = EtcdClient(endpoint: client, group: MultiThreadedEventLoopGroup.singleton)
+        etcd = EtcdClient(
+            endpoint: client,
+            group: MultiThreadedEventLoopGroup.singleton,
+            tls: { tls }
+        )
     }
 
     deinit { process?.signal(SIGKILL) }

@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import SwiftProtobuf
 import Synchronization
+import TLS
 import TestKit
 
 /// What clients write while a cluster changes, and what of it was acknowledged.
@@ -29,6 +30,12 @@ final class WriteLedger: Sendable {
     private static let pause = Duration.milliseconds(environment("EVERY_ENGINE") == nil ? 20 : 0)
 
     private let state = Mutex(State())
+    /// For https endpoints.
+    let tls: TLSSettings.Source
+
+    init(tls: TLSSettings? = nil) {
+        self.tls = { tls }
+    }
 
     /// By the revision that the answer named.
     var acknowledged: [Int64: Write] { state.withLock { $0.acknowledged } }
@@ -75,7 +82,8 @@ final class WriteLedger: Sendable {
             let client = EtcdClient(
                 endpoint: endpoint,
                 group: MultiThreadedEventLoopGroup.singleton,
-                user: { EtcdUser(parsing: Self.root) }
+                user: { EtcdUser(parsing: Self.root) },
+                tls: tls
             )
             while !Task.isCancelled, endpoints.contains(endpoint) {
                 count += 1

@@ -4,6 +4,7 @@ import Foundation
 import NIOCore
 import NIOPosix
 import SwiftProtobuf
+import TLS
 import TestKit
 import Testing
 
@@ -21,11 +22,13 @@ final class LoadedCluster {
     /// What its members were to begin with.
     let kind: Kind
     let cluster: RunningCluster
-    let ledger = WriteLedger()
+    let ledger: WriteLedger
 
     private init(_ kind: Kind, _ cluster: RunningCluster) {
         self.kind = kind
         self.cluster = cluster
+        let own = "\(cluster.stateDirectory)/clusters/default/quickstart/pki/operator"
+        ledger = WriteLedger(tls: .client(identity: own + "/tls.pem", authorities: own + "/ca.crt"))
     }
 
     /// The same for a cluster of each kind, all at one time.
@@ -178,7 +181,8 @@ final class LoadedCluster {
         EtcdClient(
             endpoint: try cluster.endpoints()[0],
             group: MultiThreadedEventLoopGroup.singleton,
-            user: { EtcdUser(parsing: WriteLedger.root) }
+            user: { EtcdUser(parsing: WriteLedger.root) },
+            tls: ledger.tls
         )
     }
 
@@ -231,7 +235,8 @@ final class LoadedCluster {
             let client = EtcdClient(
                 endpoint: endpoint,
                 group: MultiThreadedEventLoopGroup.singleton,
-                user: { EtcdUser(parsing: WriteLedger.root) }
+                user: { EtcdUser(parsing: WriteLedger.root) },
+                tls: ledger.tls
             )
             try await eventually("\(endpoint) has revision \(revision)") {
                 guard let answer = try? await client.hashKV(revision: revision) else {

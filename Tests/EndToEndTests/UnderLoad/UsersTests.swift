@@ -13,6 +13,18 @@ extension EndToEndTests {
                 continuous: { enabled: true, flushInterval: 1s } }
             """
 
+        /// etcd takes the name in the operator's certificate as a user, until the operator logs in.
+        @Test(.nightly) func `the operator logs in although it has a certificate`() async throws {
+            let fields = "auth: { credentialsFile: ../root }\n  tls: { mode: Auto }"
+            try await LoadedCluster.with(.current, fields) { loaded in
+                try loaded.write(WriteLedger.root, 0o600, to: "\(loaded.cluster.folder.path)/root")
+                let flags = try await loaded.saveCredentials(as: "client")
+                try await loaded.enableUsers(flags)
+                try loaded.scale(to: 1)
+                try await loaded.settle(with: 1)
+            }
+        }
+
         @Test func `who has users is healed, backed up and put back all the same`() async throws {
             let engines = Kind.firstOrAll([.current, .v3_5, .v3_4])
             try await LoadedCluster.each(engines, Self.fields) { loaded in
@@ -56,12 +68,12 @@ extension EndToEndTests {
 }
 
 extension LoadedCluster {
-    fileprivate func enableUsers() async throws {
+    fileprivate func enableUsers(_ flags: [String] = []) async throws {
         for command in [
             ["user", "add", WriteLedger.root], ["user", "grant-role", "root", "root"],
             ["auth", "enable"],
         ] {
-            let done = try await cluster.etcdctl(command)
+            let done = try await cluster.etcdctl(flags + command)
             #expect(done.status == 0, "\(command): \(done.errors)")
         }
         cluster.user = WriteLedger.root
@@ -82,7 +94,7 @@ extension LoadedCluster {
         try await settle(with: 3)
     }
 
-    private func write(_ text: String, _ mode: Int, to path: String) throws {
+    fileprivate func write(_ text: String, _ mode: Int, to path: String) throws {
         try? FileManager.default.removeItem(atPath: path)
         let isWritten = FileManager.default.createFile(
             atPath: path,
