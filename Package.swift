@@ -51,6 +51,7 @@ let package = Package(
         ),
         .target(name: "YAML", dependencies: ["CLibYAML"]),
         .target(name: "CLinux"),
+        .target(name: "CBcrypt", linkerSettings: [.linkedLibrary("crypt")]),
         .target(name: "CTLS", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
         .target(name: "PKI", dependencies: ["CTLS"]),
         .target(name: "TLS"),

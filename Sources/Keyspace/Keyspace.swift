@@ -22,6 +22,10 @@ package final class Keyspace {
     package var hashesCompactions = false
     var hashesDue: [(revision: Int64, before: Int64)] = []
     var leases: LeaseTable
+    package internal(set) var auth: AuthStore
+    /// Applies entries as releases without authentication did: unchecked, and without auth
+    /// commands. Only for replaying the log of such a release.
+    package var ignoresAuth = false
     package var leaseRules = LeaseRules() {
         didSet {
             if leaseRules.minimumTTL > oldValue.minimumTTL {
@@ -45,6 +49,9 @@ package final class Keyspace {
     /// Rebuilds the index from the backend. Time and memory grow with the number of rows.
     package init(backend: any Backend) throws(KeyspaceError) {
         let restored = try Restoration(backend)
+        var authRows: [Bucket: AuthStore.Rows] = [:]
+        for bucket in AuthStore.buckets { authRows[bucket] = restored.buckets.entries(bucket) }
+        auth = try AuthStore(rows: authRows)
         self.backend = backend
         index = restored.index
         buckets = restored.buckets

@@ -13,7 +13,7 @@ enum InspectCommand {
     ) { call throws(Fatal) in
         let view = try StorePath.view(of: call)
         defer { view.close() }
-        let auth = try InspectCommand.value(of: Array("authEnabled".utf8), in: .auth, view)
+        let auth = try InspectCommand.value(of: AuthStore.enabledKey, in: .auth, view)
         let version = try InspectCommand.value(of: MetaKey.storageVersion, in: .meta, view)
         let authState = auth == [1] ? "enabled" : "disabled"
         let versionText = String(decoding: version, as: UTF8.self)

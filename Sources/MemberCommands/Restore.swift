@@ -72,6 +72,18 @@ struct Restore {
                 remedy: "set both flags or neither"
             )
         }
+        rewriting.clearsAuth = flags.isOn("clear-auth")
+        if flags.isGiven("set-root-users") {
+            guard !rewriting.disablesAuth else {
+                throw Fatal(
+                    .configuration,
+                    "--set-root-users enables authentication, which --disable-auth disables",
+                    remedy: "set only one of them"
+                )
+            }
+            let path = call.path(flags.value("set-root-users"))
+            rewriting.rootUsers = try RootUsersFile.read(path, on: call.disk)
+        }
         self.rewriting = rewriting
         form = Form(rawValue: flags.value("backend")) ?? .lmdb
     }

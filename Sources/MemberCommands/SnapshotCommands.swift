@@ -21,7 +21,12 @@ enum SnapshotCommands {
         let file = try call.open(call.operand)
         defer { file.close() }
         let status = try damaged { () throws(SnapshotError) in try SnapshotStatus(of: file) }
-        StandardStream.output.write(status.row.text(call.format))
+        var values = status.row.values
+        // Everything else stays as etcdutl prints it.
+        if status.isAuthEnabled, call.format == .json {
+            values.append(OutputRow.Value("authentication", "authentication", text: "enabled"))
+        }
+        StandardStream.output.write(OutputRow(values: values).text(call.format))
         return .stopped
     }
 
@@ -88,6 +93,18 @@ enum SnapshotCommands {
             .boolean,
             "false",
             "Disable authentication, like `etcdctl auth disable`. Users and roles are kept."
+        ),
+        Flag(
+            "clear-auth",
+            .boolean,
+            "false",
+            "Delete all users and roles, and disable authentication."
+        ),
+        Flag(
+            "set-root-users",
+            .text,
+            "",
+            "File of name:password lines. Gives each user the root role; enables authentication."
         ),
         Flag(
             "backend",

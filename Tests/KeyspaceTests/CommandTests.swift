@@ -11,7 +11,7 @@ import Testing
     @Test func `a command that is not carried out changes nothing and says so`() throws {
         var driver = try Driver(MemoryBackend())
         let commands: [(InternalRaftRequest, String)] = [
-            (.with { $0.authEnable = .init() }, "etcdserver: an auth command is not supported"),
+            (.with { $0.authEnable = .init() }, "etcdserver: root user does not exist"),
             (.with { $0.v2.id = 1 }, "etcdserver: a v2 request is not supported"),
         ]
         for (command, message) in commands {

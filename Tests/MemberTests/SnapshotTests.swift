@@ -79,6 +79,13 @@ import Testing
             keyspace.applyBucketWrites(rows, index: index, term: 3)
         }
 
+        func addUser(_ name: String, hash: [UInt8]) {
+            apply {
+                $0.authUserAdd.name = name
+                $0.authUserAdd.hashedPassword = Data(hash).base64EncodedString()
+            }
+        }
+
         /// Some random entries, and a commit.
         func work(_ entries: Int) throws {
             for _ in 0..<entries {
@@ -91,7 +98,7 @@ import Testing
                 case 3: grant(Int64(random.below(1_000)) + 1)
                 case 6: put(key(), random.bytes(20), lease: leases.last ?? 0)
                 case 4: write([(.alarm, random.bytes(4), [])])
-                case 5: write([(.authUsers, Array("u\(random.below(9))".utf8), random.bytes(90))])
+                case 5: addUser("u\(random.below(9))", hash: random.bytes(90))
                 default: put(key(), random.bytes(random.below(300)))
                 }
             }

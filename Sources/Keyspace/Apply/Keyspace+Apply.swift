@@ -43,6 +43,7 @@ extension Keyspace {
         _ transaction: inout Transaction
     ) throws(EtcdError) -> ApplyResponse {
         if let refusal = refusal(of: request) { throw refusal }
+        try authorize(request)
         if request.hasRange { return .range(try range(request.range)) }
         if request.hasPut {
             try checkLease(request.put)
@@ -64,6 +65,7 @@ extension Keyspace {
         if request.hasLeaseCheckpoint {
             return .leaseCheckpoint(checkpoint(request.leaseCheckpoint))
         }
+        if let response = try performAuth(request) { return .auth(response) }
         if let command = request.unsupportedCommand { throw .unsupported(command) }
         return .none
     }
@@ -147,15 +149,6 @@ extension InternalRaftRequest {
         if hasClusterVersionSet || hasClusterMemberAttrSet || hasDowngradeInfoSet {
             return "a membership command in the keyspace"
         }
-        if hasDowngradeVersionTest { return "a downgrade test command" }
-        return isAuthCommand ? "an auth command" : nil
-    }
-
-    private var isAuthCommand: Bool {
-        hasAuthEnable || hasAuthDisable || hasAuthenticate || hasAuthStatus
-            || hasAuthUserAdd || hasAuthUserDelete || hasAuthUserGet || hasAuthUserChangePassword
-            || hasAuthUserGrantRole || hasAuthUserRevokeRole || hasAuthUserList
-            || hasAuthRoleList || hasAuthRoleAdd || hasAuthRoleDelete || hasAuthRoleGet
-            || hasAuthRoleGrantPermission || hasAuthRoleRevokePermission
+        return hasDowngradeVersionTest ? "a downgrade test command" : nil
     }
 }

@@ -33,6 +33,7 @@ package enum ApplyResponse: Sendable {
     case leaseGrant(LeaseGrantResponse)
     case leaseRevoke(LeaseRevokeResponse)
     case leaseCheckpoint(LeaseCheckpointResponse)
+    case auth(AuthResponse)
     /// The entry held no command.
     case none
 }

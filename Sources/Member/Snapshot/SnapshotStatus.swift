@@ -14,6 +14,7 @@ package struct SnapshotStatus: Hashable, Sendable {
     package let size: Int64
     /// The schema that the file is of; empty before 3.6.
     package let storageVersion: String
+    package let isAuthEnabled: Bool
 
     /// Reads the whole file. It may come from anybody.
     package init(of file: any DiskFile) throws(SnapshotError) {
@@ -21,6 +22,7 @@ package struct SnapshotStatus: Hashable, Sendable {
         var revision: Int64 = 0
         var rowCount = 0
         var version: [UInt8] = []
+        var isAuthEnabled = false
         let reader: BoltReader
         do throws(BoltError) {
             reader = try BoltReader(file)
@@ -28,6 +30,7 @@ package struct SnapshotStatus: Hashable, Sendable {
                 checksum.update(Array(name.utf8))
                 let isKeys = name == Bucket.key.rawValue
                 let isMeta = name == Bucket.meta.rawValue
+                let isAuth = name == Bucket.auth.rawValue
                 try reader.forEachRow(of: name) { key, value in
                     checksum.update(key)
                     checksum.update(value)
@@ -35,6 +38,9 @@ package struct SnapshotStatus: Hashable, Sendable {
                     if isKeys, let row = RecordKey(key) { revision = row.revision.main }
                     if isMeta, [UInt8](copying: key) == MetaKey.storageVersion {
                         version = [UInt8](copying: value)
+                    }
+                    if isAuth, [UInt8](copying: key) == AuthStore.enabledKey {
+                        isAuthEnabled = [UInt8](copying: value) == [1]
                     }
                     return true
                 }
@@ -45,6 +51,7 @@ package struct SnapshotStatus: Hashable, Sendable {
         hash = checksum.value
         self.revision = revision
         self.rowCount = rowCount
+        self.isAuthEnabled = isAuthEnabled
         size = reader.size
         storageVersion = String(decoding: version, as: UTF8.self)
     }

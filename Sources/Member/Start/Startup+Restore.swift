@@ -15,8 +15,22 @@ extension Startup {
         package var marksCompacted = false
         /// Whether everybody is let in, whoever was before. Users and roles stay.
         package var disablesAuth = false
+        /// Deletes all users and roles, and disables authentication.
+        package var clearsAuth = false
+        /// Created or updated after any clearing. If there is one, authentication is enabled.
+        package var rootUsers: [RootUser] = []
 
         package init() {}
+    }
+
+    package struct RootUser: Hashable, Sendable {
+        let name: String
+        let passwordHash: [UInt8]
+
+        package init(name: String, passwordHash: [UInt8]) {
+            self.name = name
+            self.passwordHash = passwordHash
+        }
     }
 
     /// Gives an empty directory's rows, just loaded from a snapshot, to a member of a new cluster,
@@ -44,10 +58,11 @@ extension Startup {
             }
         }
         for bucket in [Bucket.members, .membersRemoved, .cluster, .alarm] {
-            for key in try keys(of: bucket, in: backend) { batch.write(bucket, key, nil) }
+            for row in try rows(of: bucket, in: backend) { batch.write(bucket, row.key, nil) }
         }
         // What `etcdctl auth disable` leaves of `etcdctl auth enable`.
-        if rewriting.disablesAuth { batch.write(.auth, Array("authEnabled".utf8), [0]) }
+        if rewriting.disablesAuth { batch.write(.auth, AuthStore.enabledKey, [0]) }
+        batch.writes += try authWrites(rewriting, in: backend)
         let membership = Membership(members: cluster.members)
         for write in membership.writesForFounding() {
             batch.write(write.bucket, write.key, write.value)
@@ -97,20 +112,40 @@ extension Startup {
         )
     }
 
-    private static func keys(
+    private static func authWrites(
+        _ rewriting: Rewriting,
+        in backend: any Backend
+    ) throws(StartError) -> [WriteBatch.Write] {
+        guard rewriting.clearsAuth || !rewriting.rootUsers.isEmpty else { return [] }
+        var found: [Bucket: AuthStore.Rows] = [:]
+        for bucket in AuthStore.buckets { found[bucket] = try rows(of: bucket, in: backend) }
+        var auth: AuthStore
+        do throws(KeyspaceError) {
+            auth = try AuthStore(rows: found)
+        } catch {
+            throw .keyspace(error)
+        }
+        if rewriting.clearsAuth { auth.clear() }
+        for user in rewriting.rootUsers {
+            auth.setRootUser(user.name, passwordHash: user.passwordHash)
+        }
+        return auth.takeWrites()
+    }
+
+    private static func rows(
         of bucket: Bucket,
         in backend: any Backend
-    ) throws(StartError) -> [[UInt8]] {
-        var keys: [[UInt8]] = []
+    ) throws(StartError) -> [(key: [UInt8], value: [UInt8])] {
+        var rows: [(key: [UInt8], value: [UInt8])] = []
         do throws(BackendError) {
-            try backend.scan(bucket, from: []) { key, _ in
-                keys.append([UInt8](copying: key))
+            try backend.scan(bucket, from: []) { key, value in
+                rows.append((key: [UInt8](copying: key), value: [UInt8](copying: value)))
                 return true
             }
         } catch {
             throw .backend(error)
         }
-        return keys
+        return rows
     }
 
     private static func bigEndian(_ number: UInt64) -> [UInt8] {
