@@ -79,14 +79,11 @@ import Testing
             (["--listen-peer-urls=127.0.0.1:2380"], "URL scheme must be http, https"),
             (["--listen-peer-urls=http://127.0.0.1"], "does not have the form \"host:port\""),
             (["--listen-peer-urls=http://127.0.0.1:1/x"], "URL must not contain a path"),
-            (["--listen-peer-urls=https://127.0.0.1:1"], "scheme https is not supported yet"),
             (["--advertise-client-urls=http://:1"], "unexpected empty host"),
             (
                 ["--listen-client-urls=http://127.0.0.1:1"],
                 "--advertise-client-urls is required when --listen-client-urls is set explicitly"
             ),
-            (["--cert-file=/etc/cert.pem"], "TLS is not implemented yet"),
-            (["--client-cert-auth"], "TLS is not implemented yet"),
             (["--auto-compaction-retention=soon"], "error parsing CompactionRetention"),
             (["--auto-compaction-mode=daily"], "unknown auto-compaction-mode \"daily\""),
             (["--auto-compaction-mode="], "undefined auto-compaction-mode"),

@@ -15,8 +15,8 @@ package enum EmbeddedFlags {
         "local-address", "log-package-levels", "log-rotation-config-json", "logger",
         "max-snapshots", "max-wals", "metrics", "proxy-dial-timeout", "proxy-failure-wait",
         "proxy-read-timeout", "proxy-refresh-interval", "proxy-write-timeout", "raft-read-timeout",
-        "raft-write-timeout", "self-signed-cert-validity", "set-member-localaddr",
-        "socket-reuse-address", "tls-max-version", "tls-min-version", "v2-deprecation",
+        "raft-write-timeout", "set-member-localaddr", "socket-reuse-address", "v2-deprecation",
+        "client-cert-file", "client-key-file",
     ]
 
     /// Flags that also exist with the prefix `experimental-`.
@@ -24,7 +24,7 @@ package enum EmbeddedFlags {
         "bootstrap-defrag-threshold-megabytes", "compaction-sleep-interval",
         "distributed-tracing-address", "distributed-tracing-instance-id",
         "distributed-tracing-sampling-rate", "distributed-tracing-service-name",
-        "downgrade-check-time", "memory-mlock", "peer-skip-client-san-verification",
+        "downgrade-check-time", "memory-mlock",
         "stop-grpc-service-on-defrag", "warning-apply-duration", "warning-unary-request-duration",
     ]
 }

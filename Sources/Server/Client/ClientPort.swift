@@ -4,6 +4,15 @@ import NIOHTTP1
 
 /// What a connection to the client port becomes, and all of them together.
 final class ClientPort {
+    /// What a listener serves.
+    enum Role: Sendable {
+        case grpcAndHTTP
+        case grpc
+        case http
+        /// Only the metrics and health routes.
+        case metrics
+    }
+
     private let configuration: GRPCServerConfiguration
     private let flushQueue: FlushQueue
     private let endpoints: HealthEndpoints
@@ -25,7 +34,7 @@ final class ClientPort {
     }
 
     /// Prepares an accepted connection.
-    func accept(_ channel: any Channel) throws {
+    func accept(_ channel: any Channel, role: Role) throws {
         let id = ObjectIdentifier(channel)
         channels[id] = channel
         channel.closeFuture.assumeIsolated().whenComplete { _ in
@@ -34,12 +43,30 @@ final class ClientPort {
             if self.channels.isEmpty { self.whenEmpty?() }
         }
         let sniffer = ProtocolSniffer { found, channel in
-            switch found {
-            case .http2: try self.installGRPC(channel)
-            case .http1: try self.installHTTP(channel)
+            switch (found, role) {
+            case (.http2, .grpcAndHTTP), (.http2, .grpc): try self.installGRPC(channel)
+            case (.http1, .grpcAndHTTP), (.http1, .http): try self.installHTTP(channel)
+            case (.http1, .metrics): try self.installMetrics(channel)
+            // The sniffer closes the connection.
+            case (.http1, .grpc), (.http2, .http), (.http2, .metrics):
+                throw ChannelError.operationUnsupported
             }
         }
         try channel.pipeline.syncOperations.addHandler(sniffer)
+    }
+
+    private func installMetrics(_ channel: any Channel) throws {
+        let exchange = HTTPExchange(
+            onHead: { head, _ in
+                let route = head.uri.dropFirst().prefix { $0 != "/" && $0 != "?" }
+                let isServed = ["metrics", "health", "livez", "readyz"].contains(String(route))
+                return isServed ? .readBody(limit: Self.maxBodyBytes) : .answer(.notFound)
+            },
+            onRequest: { head, _, reply in self.endpoints.answer(head, reply) },
+            onClosed: { _ in }
+        )
+        try channel.pipeline.syncOperations.configureHTTPServerPipeline()
+        try channel.pipeline.syncOperations.addHandler(exchange)
     }
 
     private func installGRPC(_ channel: any Channel) throws {

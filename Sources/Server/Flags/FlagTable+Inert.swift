@@ -12,9 +12,9 @@ extension FlagTable {
             ("bcrypt-cost", .unsigned, "10"),
             ("cors", .text, "*"),
             ("metrics", .text, "basic"),
-            ("tls-min-version", .text, "TLS1.2"),
-            ("tls-max-version", .text, ""),
-            ("self-signed-cert-validity", .unsigned, "1"),
+            // etcd's gateway dials its own client port with these; ours calls in process.
+            ("client-cert-file", .text, ""),
+            ("client-key-file", .text, ""),
             ("socket-reuse-address", .boolean, "false"),
             ("discovery-fallback", .text, "exit"),
             ("discovery-dial-timeout", .duration, "2s"),
@@ -62,7 +62,6 @@ extension FlagTable {
         ("distributed-tracing-sampling-rate", .unsigned, "0"),
         ("bootstrap-defrag-threshold-megabytes", .unsigned, "0"),
         ("stop-grpc-service-on-defrag", .boolean, "false"),
-        ("peer-skip-client-san-verification", .boolean, "false"),
     ]
 
     private static func inert(_ row: (String, Flag.Kind, String)) -> Flag {

@@ -6,15 +6,12 @@ extension FlagTable {
             refused("config-file", .text, "", "configuration files are not read; use flags"),
             refused("wal-dir", .text, "", "the WAL is always in the data directory"),
             refused("unsafe-no-fsync", .boolean, "false", "etcd-member always calls fsync"),
-            refused("listen-client-http-urls", .text, "", "one client port serves gRPC and HTTP"),
-            refused("listen-metrics-urls", .text, "", "metrics are not served yet"),
             refused("auth-token", .text, "simple", "authentication is not implemented yet"),
             refused("enable-v2", .boolean, "false", "the v2 API is not implemented"),
             refused("enable-pprof", .boolean, "false", "there is no Go runtime to profile"),
             refused("proxy", .text, "off", "the v2 proxy is not implemented"),
             refused("gateway", .text, "", "the gateway is not implemented"),
             refused("host-whitelist", .text, "*", "host names are not checked"),
-            refused("socket-reuse-port", .boolean, "false", "SO_REUSEPORT is never set"),
             refused("enable-log-rotation", .boolean, "false", "logs always go to standard error"),
             Flag(
                 "log-outputs",
@@ -32,17 +29,10 @@ extension FlagTable {
             ),
         ]
 
-    private static let tls: [Flag] =
-        [
-            "cert-file", "key-file", "client-cert-file", "client-key-file", "trusted-ca-file",
-            "client-crl-file", "client-cert-allowed-hostname", "peer-cert-file", "peer-key-file",
-            "peer-client-cert-file", "peer-client-key-file", "peer-trusted-ca-file",
-            "peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-crl-file", "ca-file",
-            "peer-ca-file", "cipher-suites", "client-cert-allowed-cn",
-        ].map { refused($0, .text, "", "TLS is not implemented yet") }
-        + ["client-cert-auth", "peer-client-cert-auth", "auto-tls", "peer-auto-tls"].map {
-            refused($0, .boolean, "false", "TLS is not implemented yet")
-        }
+    private static let tls: [Flag] = [
+        refused("ca-file", .text, "", "etcd 3.4 removed it; use --trusted-ca-file"),
+        refused("peer-ca-file", .text, "", "etcd 3.4 removed it; use --peer-trusted-ca-file"),
+    ]
 
     private static let discovery: [Flag] = [
         "discovery", "discovery-proxy", "discovery-srv", "discovery-srv-name",

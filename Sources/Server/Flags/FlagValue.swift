@@ -9,6 +9,15 @@ enum FlagValue {
         }
     }
 
+    /// The items of a comma-separated list, without the spaces around them.
+    static func list(_ text: String) -> [String] {
+        text.split(separator: ",").map { (item: Substring) -> String in
+            var item = item.drop { $0 == " " }
+            while item.last == " " { item.removeLast() }
+            return String(item)
+        }
+    }
+
     /// Go's duration notation in nanoseconds: `0`, `300ms`, `1.5h`, `1h30m`; nil when malformed,
     /// negative or longer than 292 years.
     static func nanoseconds(_ text: String) -> Int64? {

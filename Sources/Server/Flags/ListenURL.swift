@@ -1,10 +1,39 @@
-/// An `http://host:port` from a flag, checked as etcd checks it.
+/// A URL that a member listens on, advertises or dials, checked as etcd checks it.
 package struct ListenURL: Hashable, Sendable, CustomStringConvertible {
-    /// Without the brackets of an IPv6 address.
-    package let host: String
-    package let port: Int
+    package enum Address: Hashable, Sendable {
+        /// The host has no brackets around an IPv6 address.
+        case tcp(host: String, port: Int)
+        /// Everything after `://`, so `unix://a:1` is the file `a:1` in the working directory.
+        case unix(path: String)
+    }
+
+    package let address: Address
+    /// The scheme is `https` or `unixs`.
+    package let usesTLS: Bool
     /// As the user wrote it: it is published and compared letter by letter.
     package let description: String
+
+    /// The value of the `Host` header.
+    var authority: String {
+        switch address {
+        case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+        case .unix(let path): path
+        }
+    }
+
+    /// The name that the server's certificate must have.
+    var host: String {
+        switch address {
+        case .tcp(let host, _): host
+        case .unix(let path): Self.split(path)?.host ?? "localhost"
+        }
+    }
+
+    /// Whether peers can dial it. etcd ignores a path there, and a URL that a peer reports must
+    /// not lead to sockets outside the working directory.
+    var isHostAndPort: Bool {
+        !authority.contains("/") && Self.split(authority) != nil
+    }
 
     /// Reads one URL; the error is etcd's words about it.
     package init(_ text: String, flag: String) throws(Fatal) {
@@ -15,14 +44,20 @@ package struct ListenURL: Hashable, Sendable, CustomStringConvertible {
         guard parts.count == 2, ["http", "https", "unix", "unixs"].contains(parts[0]) else {
             throw wrong("URL scheme must be http, https, unix, or unixs: \(text)")
         }
-        guard parts[0] == "http" else {
-            throw Fatal(
-                .configuration,
-                "--\(flag): \(text): scheme \(parts[0]) is not supported yet",
-                remedy: "use http"
-            )
-        }
+        description = text
+        usesTLS = parts[0].hasSuffix("s")
         let rest = parts[1]
+        if parts[0].hasPrefix("unix") {
+            guard (1...Self.maxPathBytes).contains(rest.utf8.count) else {
+                throw Fatal(
+                    .configuration,
+                    "--\(flag): socket path must have 1 to \(Self.maxPathBytes) bytes: \(text)",
+                    remedy: "use the form unix://name:port or unix:///path"
+                )
+            }
+            address = .unix(path: String(rest))
+            return
+        }
         let authority = rest.prefix { !"/?#".contains($0) }
         guard let (host, port) = Self.split(authority) else {
             throw wrong("URL address does not have the form \"host:port\": \(text)")
@@ -30,18 +65,16 @@ package struct ListenURL: Hashable, Sendable, CustomStringConvertible {
         guard authority.endIndex == rest.endIndex else {
             throw wrong("URL must not contain a path: \(text)")
         }
-        self.host = host
-        self.port = port
-        description = text
+        address = .tcp(host: host, port: port)
     }
+
+    /// NIO's limit for `sun_path`.
+    private static let maxPathBytes = 103
 
     /// Reads a comma-separated list; etcd refuses an empty one.
     package static func list(_ text: String, flag: String) throws(Fatal) -> [ListenURL] {
         var urls: [ListenURL] = []
-        for part in text.split(separator: ",") {
-            let trimmed = part.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed()
-            urls.append(try ListenURL(String(trimmed), flag: flag))
-        }
+        for part in FlagValue.list(text) { urls.append(try ListenURL(part, flag: flag)) }
         guard !urls.isEmpty else {
             throw Fatal(
                 .configuration,

@@ -10,6 +10,9 @@ package struct Settings: Sendable {
     package var advertiseClientURLs: [ListenURL]
     package var listenPeerURLs: [ListenURL]
     package var initialAdvertisePeerURLs: [ListenURL]
+    var ports: PortSettings
+    /// Whether the common name of a client's verified certificate is its user name.
+    package var trustsClientCommonName: Bool
 
     /// As given, in etcd's form `name=url,name=url`.
     package var initialCluster: String
@@ -68,6 +71,8 @@ extension Settings {
         advertiseClientURLs = try flags.urls("advertise-client-urls")
         listenPeerURLs = try flags.urls("listen-peer-urls")
         initialAdvertisePeerURLs = try flags.urls("initial-advertise-peer-urls")
+        ports = try PortSettings(flags, clientURLs: listenClientURLs, peerURLs: listenPeerURLs)
+        trustsClientCommonName = flags.isOn("client-cert-auth")
 
         let ownCluster = initialAdvertisePeerURLs.map { "\(flags.value("name"))=\($0)" }
         initialCluster =
@@ -116,6 +121,7 @@ extension Settings {
         logAsJSON = flags.value("log-format") == "json"
         announced = AnnouncedVersion(level: flags.value("compatibility"))
         warnings = flags.warnings + gates.warnings
+        warnings += ports.warnings
         watchProgressNanoseconds = flags.nanoseconds(
             try flags.name(ofBothNames: "watch-progress-notify-interval")
         )
@@ -135,6 +141,13 @@ extension Settings {
     private func check(_ flags: FlagParser) throws(Fatal) {
         try checkBindable(listenPeerURLs)
         try checkBindable(listenClientURLs)
+        try checkBindable(ports.httpURLs + ports.metricsURLs)
+        for url in initialAdvertisePeerURLs where !url.isHostAndPort {
+            throw Self.wrong(
+                "--initial-advertise-peer-urls \"\(url)\" must be \"host:port\"",
+                "use the form unix://name:port, which is a socket in the working directory"
+            )
+        }
         try checkReachable(initialAdvertisePeerURLs)
         try checkReachable(advertiseClientURLs)
         if flags.isGiven("listen-client-urls") && !flags.isGiven("advertise-client-urls") {
@@ -186,6 +199,7 @@ extension Settings {
 
     private func checkBindable(_ urls: [ListenURL]) throws(Fatal) {
         for url in urls where url.host != "localhost" && !IPAddress.isValid(url.host) {
+            guard case .tcp = url.address else { continue }
             throw Self.wrong(
                 "expected IP in URL for binding (\(url))",
                 "use an IP address or localhost"

@@ -21,6 +21,7 @@ extension MemberLoop {
                 view: try backend.backend.openView(),
                 databaseSize: backend.backend.sizeOnDisk,
                 place: place,
+                dialer: transport.dialer,
                 identity: transport.identity,
                 spool: spool,
                 eventLoop: eventLoop

@@ -66,6 +66,7 @@ final class MemberLoop {
         replica: Replica,
         reopen: @escaping () throws(Fatal) -> Replica,
         identity: PeerIdentity,
+        dialer: PeerDialer,
         spool: SnapshotSpool,
         logger: Logger,
         onFatal: @escaping (Fatal) -> Void
@@ -80,6 +81,7 @@ final class MemberLoop {
         let mailbox = Mailbox()
         let context = PeerContext(
             identity: identity,
+            dialer: dialer,
             eventLoop: eventLoop,
             logger: logger,
             receive: { mailbox.loop?.receive($0) },

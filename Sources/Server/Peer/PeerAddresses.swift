@@ -1,29 +1,16 @@
-import NIOCore
-
 /// The places where a peer listens, of which one is used until it fails.
 final class PeerAddresses {
-    /// One place, with the `Host` header that goes with it.
-    struct Place: Hashable {
-        let host: String
-        let port: Int
-
-        var authority: String {
-            host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-        }
-    }
+    typealias Place = ListenURL
 
     let urls: [String]
     private let places: [Place]
     private var picked = 0
 
-    /// URLs that cannot be dialled (another scheme, no port) are left out.
+    /// URLs that cannot be dialled are left out.
     init(urls: [String]) {
         self.urls = urls
-        places = urls.compactMap { url in
-            guard url.hasPrefix("http://"), let (host, port) = ListenURL.split(url.dropFirst(7))
-            else { return nil }
-            return Place(host: host, port: port)
-        }
+        let parsed = urls.compactMap { try? Place($0, flag: "initial-advertise-peer-urls") }
+        places = parsed.filter(\.isHostAndPort)
     }
 
     var current: Place? {

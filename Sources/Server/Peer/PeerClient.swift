@@ -1,7 +1,5 @@
-import GRPC
 import NIOCore
 import NIOHTTP1
-import NIOPosix
 
 /// One HTTP request to a peer.
 struct PeerRequest {
@@ -38,6 +36,7 @@ final class PeerClient {
 
     typealias Reply = (Result<HTTPAnswer, any Error>) -> Void
 
+    private let dialer: PeerDialer
     private let eventLoop: any EventLoop
     private var idle: [PeerAddresses.Place: [PeerConnection]] = [:]
     private var openCount = 0
@@ -46,7 +45,8 @@ final class PeerClient {
     private static let maxConnections = 256
     private static let maxIdle = 8
 
-    init(eventLoop: any EventLoop) {
+    init(dialer: PeerDialer, eventLoop: any EventLoop) {
+        self.dialer = dialer
         self.eventLoop = eventLoop
     }
 
@@ -61,20 +61,10 @@ final class PeerClient {
         guard openCount < Self.maxConnections else { return reply(.failure(Failure.tooMany)) }
         openCount += 1
         let client = NIOLoopBound(self, eventLoop: eventLoop)
-        ClientBootstrap(group: eventLoop)
-            .connectTimeout(min(request.timeout, PeerContext.dialTimeout))
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    let pipeline = channel.pipeline.syncOperations
-                    try pipeline.addHTTPClientHandlers()
-                    try pipeline.addHandler(
-                        PeerConnection(client.value, channel: channel, to: place)
-                    )
-                }
-            }
-            .connect(resolving: place.host, port: place.port, on: eventLoop)
-            .assumeIsolated()
+        let connected = dialer.connect(to: place, within: request.timeout, on: eventLoop) {
+            PeerConnection(client.value, channel: $0, to: place)
+        }
+        connected.assumeIsolated()
             .whenComplete { result in
                 do {
                     let pipeline = try result.get().pipeline.syncOperations

@@ -6,6 +6,7 @@ import Raft
 /// What all connections to peers share.
 struct PeerContext {
     let identity: PeerIdentity
+    let dialer: PeerDialer
     let eventLoop: any EventLoop
     let logger: Logger
     /// Takes a message that has passed the filter.

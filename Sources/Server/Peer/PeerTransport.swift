@@ -20,10 +20,11 @@ final class PeerTransport {
     init(context: PeerContext, events: PeerEvents) {
         self.context = context
         self.events = events
-        client = PeerClient(eventLoop: context.eventLoop)
+        client = PeerClient(dialer: context.dialer, eventLoop: context.eventLoop)
     }
 
     var identity: PeerIdentity { context.identity }
+    var dialer: PeerDialer { context.dialer }
 
     /// Begins to keep the streams alive.
     func start() {

@@ -1,8 +1,6 @@
 import EtcdProto
-import GRPC
 import NIOCore
 import NIOHTTP1
-import NIOPosix
 import Raft
 
 /// Sends single messages as `POST /raft`, one after the other on one connection, while there is no
@@ -78,19 +76,10 @@ final class Poster {
         guard !isConnecting, let place = addresses.current else { return }
         isConnecting = true
         let poster = NIOLoopBound(self, eventLoop: context.eventLoop)
-        ClientBootstrap(group: context.eventLoop)
-            .connectTimeout(PeerContext.dialTimeout)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    let pipeline = channel.pipeline.syncOperations
-                    try pipeline.addHTTPClientHandlers()
-                    let handler = PosterHandler(poster.value, channel: channel, at: place)
-                    try pipeline.addHandler(handler)
-                }
-            }
-            .connect(resolving: place.host, port: place.port, on: context.eventLoop)
-            .assumeIsolated()
+        let attempt = context.dialer.connect(to: place, on: context.eventLoop) {
+            PosterHandler(poster.value, channel: $0, at: place)
+        }
+        attempt.assumeIsolated()
             .whenComplete { result in
                 self.isConnecting = false
                 switch result {

@@ -1,5 +1,4 @@
 import EtcdProto
-import GRPC
 import Keyspace
 import Member
 import NIOCore
@@ -19,6 +18,7 @@ struct SnapshotTransfer: Sendable {
     let view: any BackendView
     let databaseSize: Int64
     let place: PeerAddresses.Place
+    let dialer: PeerDialer
     let identity: PeerIdentity
     let spool: SnapshotSpool
     let eventLoop: any EventLoop
@@ -113,17 +113,8 @@ struct SnapshotTransfer: Sendable {
     private func connect(
         _ answer: EventLoopPromise<HTTPResponseStatus>
     ) async throws -> any Channel {
-        try await ClientBootstrap(group: eventLoop)
-            .connectTimeout(PeerContext.dialTimeout)
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    let pipeline = channel.pipeline.syncOperations
-                    try pipeline.addHTTPClientHandlers()
-                    try pipeline.addHandler(AnswerWaiter(answer))
-                }
-            }
-            .connect(resolving: place.host, port: place.port, on: eventLoop)
-            .get()
+        let connected = dialer.connect(to: place, on: eventLoop) { _ in AnswerWaiter(answer) }
+        return try await connected.get()
     }
 
     private func write(_ part: HTTPClientRequestPart, to channel: any Channel) async throws {

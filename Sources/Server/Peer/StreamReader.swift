@@ -1,9 +1,7 @@
 import EtcdProto
-import GRPC
 import Logging
 import NIOCore
 import NIOHTTP1
-import NIOPosix
 import Raft
 
 /// Our end of a stream that we read: it dials the peer, again and again, for as long as the peer
@@ -46,19 +44,10 @@ final class StreamReader {
         nextDial = nil
         isDialling = true
         let reader = NIOLoopBound(self, eventLoop: context.eventLoop)
-        ClientBootstrap(group: context.eventLoop)
-            .connectTimeout(PeerContext.dialTimeout)
-            .channelOption(.socketOption(.so_keepalive), value: 1)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    let pipeline = channel.pipeline.syncOperations
-                    try pipeline.addHTTPClientHandlers()
-                    try pipeline.addHandler(StreamReaderHandler(reader.value, at: place))
-                }
-            }
-            .connect(resolving: place.host, port: place.port, on: context.eventLoop)
-            .assumeIsolated()
+        let connected = context.dialer.connect(to: place, on: context.eventLoop) { _ in
+            StreamReaderHandler(reader.value, at: place)
+        }
+        connected.assumeIsolated()
             .whenComplete { result in
                 self.isDialling = false
                 switch result {
@@ -135,6 +124,11 @@ final class StreamReader {
     func removed() {
         isStopped = true
         context.onRemoved(peer)
+    }
+
+    /// The next dial uses another URL of the peer, if it has one.
+    func handshakeFailed(at place: PeerAddresses.Place) {
+        addresses.failed(place)
     }
 
     func closed(because reason: String) {

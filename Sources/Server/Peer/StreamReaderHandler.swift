@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import TLS
 
 /// Asks for a stream when connected and decodes the answer's body as it comes.
 final class StreamReaderHandler: ChannelInboundHandler {
@@ -49,6 +50,7 @@ final class StreamReaderHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        if error is TLSError, status == nil { reader.handshakeFailed(at: place) }
         reason = "\(error)"
         context.close(promise: nil)
     }

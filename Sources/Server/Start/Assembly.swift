@@ -18,6 +18,7 @@ final class Assembly {
         let first: Startup.First?
         /// Members of the cluster that is joined.
         let remotes: [MemberInfo]
+        let dialer: PeerDialer
         let eventLoop: any EventLoop
         let logger: Logger
         let onFatal: @Sendable (Fatal) -> Void
@@ -49,6 +50,7 @@ final class Assembly {
                 version: settings.announced.peer,
                 peerURLs: settings.initialAdvertisePeerURLs.map(\.description)
             ),
+            dialer: plan.dialer,
             spool: SnapshotSpool(directory: plan.directory.snapshots, disk: plan.disk),
             logger: plan.logger,
             onFatal: plan.onFatal

@@ -4,6 +4,7 @@ import Member
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import TLS
 
 /// What a member that has no log yet finds out before it makes one: which cluster it founds or
 /// joins, as whom, and that nobody has been there before it.
@@ -12,6 +13,7 @@ struct FirstStart {
     /// Whose log a crash has left here that never began. When it was to found this very cluster,
     /// founding is gone on with: such a log is proof that nothing was promised and then lost.
     let unbegun: (member: MemberID, cluster: ClusterID)?
+    let dialer: PeerDialer
     let eventLoop: any EventLoop
     let logger: Logger
 
@@ -191,8 +193,8 @@ struct FirstStart {
     private func get(_ path: String, from url: String) async throws(UnresolvedName) -> HTTPAnswer? {
         guard let place = PeerAddresses(urls: [url]).current else { return nil }
         let promise = eventLoop.makePromise(of: HTTPAnswer.self)
-        eventLoop.execute {
-            PeerClient(eventLoop: promise.futureResult.eventLoop).ask(
+        eventLoop.execute { [dialer] in
+            PeerClient(dialer: dialer, eventLoop: promise.futureResult.eventLoop).ask(
                 PeerRequest(path: path, timeout: .seconds(1)),
                 at: place
             ) { promise.completeWith($0) }
@@ -201,6 +203,12 @@ struct FirstStart {
             return try await promise.futureResult.get()
         } catch {
             if Self.isUnresolved(place.host, error) { throw UnresolvedName() }
+            if error is TLSError {
+                logger.warning(
+                    "TLS connection to peer failed",
+                    metadata: ["url": "\(url)", "error": "\(error)"]
+                )
+            }
             return nil
         }
     }

@@ -22,8 +22,8 @@ final class Gate {
         try channel.pipeline.syncOperations.addHandler(exchange)
     }
 
-    func acceptClient(_ channel: any Channel) throws {
+    func acceptClient(_ channel: any Channel, role: ClientPort.Role) throws {
         guard let assembly else { return channel.close(promise: nil) }
-        try assembly.clientPort.accept(channel)
+        try assembly.clientPort.accept(channel, role: role)
     }
 }

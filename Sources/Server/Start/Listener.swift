@@ -14,15 +14,20 @@ final class Listener: Sendable {
         self.channels = channels
     }
 
-    /// Binds all URLs of a flag. `accept` runs on the loop for every connection.
+    /// Binds all URLs of a flag. URLs that differ only in their scheme share one socket.
+    /// `accept` runs on the loop for every connection, with the URLs of its socket.
     static func bind(
         _ urls: [ListenURL],
         flag: String,
+        reusesPort: Bool,
         on eventLoop: any EventLoop,
-        accept: @escaping @Sendable (any Channel) throws -> Void
+        accept: @escaping @Sendable (any Channel, [ListenURL]) throws -> Void
     ) async throws(Fatal) -> Listener {
         var channels: [any Channel] = []
+        var bound: Set<ListenURL.Address> = []
         for url in urls {
+            guard bound.insert(url.address).inserted else { continue }
+            let sharing = urls.filter { $0.address == url.address }
             let bootstrap = ServerBootstrap(group: eventLoop)
                 .serverChannelOption(.backlog, value: 1_024)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -30,17 +35,40 @@ final class Listener: Sendable {
                 .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .childChannelOption(.socketOption(.so_keepalive), value: 1)
                 .childChannelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture { try accept(channel) }
+                    channel.eventLoop.makeCompletedFuture { try accept(channel, sharing) }
                 }
             do {
-                let host = url.host == "localhost" ? "127.0.0.1" : url.host
-                channels.append(try await bootstrap.bind(host: host, port: url.port).get())
+                let channel: EventLoopFuture<any Channel>
+                switch url.address {
+                case .tcp(let host, let port):
+                    let reuse = NIOBSDSocket.Option(rawValue: SO_REUSEPORT)
+                    channel =
+                        bootstrap
+                        .serverChannelOption(.socketOption(reuse), value: reusesPort ? 1 : 0)
+                        .bind(host: host == "localhost" ? "127.0.0.1" : host, port: port)
+                case .unix(let path):
+                    let isStale = await !isListening(at: path, on: eventLoop)
+                    channel = bootstrap.bind(
+                        unixDomainSocketPath: path,
+                        cleanupExistingSocketFile: isStale
+                    )
+                }
+                channels.append(try await channel.get())
             } catch {
                 await Listener(channels).close()
                 throw Self.cannotListen(url, flag, error)
             }
         }
         return Listener(channels)
+    }
+
+    /// A killed member leaves its socket file behind, which may be removed; that of a running
+    /// process may not.
+    private static func isListening(at path: String, on eventLoop: any EventLoop) async -> Bool {
+        let attempt = ClientBootstrap(group: eventLoop).connect(unixDomainSocketPath: path)
+        guard let channel = try? await attempt.get() else { return false }
+        channel.close(promise: nil)
+        return true
     }
 
     func startAccepting() {
@@ -59,6 +87,7 @@ final class Listener: Sendable {
     private static func cannotListen(_ url: ListenURL, _ flag: String, _ error: any Error) -> Fatal
     {
         var reason = "\(error)"
+        if error is UnixDomainSocketPathWrongType { reason = "the file exists and is not a socket" }
         if let number = (error as? IOError)?.errnoCode, let text = unsafe strerror(number) {
             reason = unsafe String(cString: text) + " (errno \(number))"
         }

@@ -17,7 +17,7 @@ package final class MemberServer: Sendable {
 
     private let eventLoop: any EventLoop
     private let assembly: NIOLoopBound<Assembly>
-    private let listeners: [Listener]
+    private let ports: MemberPorts
     private let directory: DataDirectory
     private let logger: Logger
 
@@ -39,23 +39,9 @@ package final class MemberServer: Sendable {
             claimed = try DataDirectory(claiming: path, on: disk)
         }
         let gate = NIOLoopBoundBox.makeBoxSendingValue(Gate(), eventLoop: eventLoop)
-        let peers = try await Listener.bind(
-            settings.listenPeerURLs,
-            flag: "listen-peer-urls",
-            on: eventLoop
-        ) { try gate.value.acceptPeer($0) }
-        let clients: Listener
-        do throws(Fatal) {
-            clients = try await Listener.bind(
-                settings.listenClientURLs,
-                flag: "listen-client-urls",
-                on: eventLoop
-            ) { try gate.value.acceptClient($0) }
-        } catch {
-            await peers.close()
-            throw error
-        }
-        peers.startAccepting()
+        let security = try PortSecurity(settings, disk: disk, logger: logger)
+        let ports = try await MemberPorts.bind(settings, security, gate, on: eventLoop)
+        ports.acceptPeers()
         do throws(Fatal) {
             let directory: DataDirectory
             if let claimed {
@@ -63,23 +49,30 @@ package final class MemberServer: Sendable {
             } else {
                 directory = try DataDirectory(claiming: path, on: disk)
             }
-            let start = try await firstStart(settings, directory, disk, eventLoop, logger)
+            let start = try await firstStart(
+                settings,
+                directory,
+                disk,
+                security.dialer,
+                eventLoop,
+                logger
+            )
             let plan = Assembly.Plan(
                 settings: settings,
                 directory: directory,
                 disk: disk,
                 first: start?.first,
                 remotes: start?.peers ?? [],
+                dialer: security.dialer,
                 eventLoop: eventLoop,
                 logger: logger,
                 onFatal: onFatal
             )
-            let server = try await build(plan, gate, [peers, clients])
-            clients.startAccepting()
+            let server = try await build(plan, gate, ports)
+            ports.acceptClients()
             return server
         } catch {
-            await peers.close()
-            await clients.close()
+            await ports.close()
             throw error
         }
     }
@@ -89,6 +82,7 @@ package final class MemberServer: Sendable {
         _ settings: Settings,
         _ directory: DataDirectory,
         _ disk: any Disk,
+        _ dialer: PeerDialer,
         _ eventLoop: any EventLoop,
         _ logger: Logger
     ) async throws(Fatal) -> FirstStart.Decision? {
@@ -107,6 +101,7 @@ package final class MemberServer: Sendable {
         let first = FirstStart(
             settings: settings,
             unbegun: unbegun,
+            dialer: dialer,
             eventLoop: eventLoop,
             logger: logger
         )
@@ -116,7 +111,7 @@ package final class MemberServer: Sendable {
     private static func build(
         _ plan: Assembly.Plan,
         _ gate: NIOLoopBoundBox<Gate>,
-        _ listeners: [Listener]
+        _ ports: MemberPorts
     ) async throws(Fatal) -> MemberServer {
         do {
             let loop = plan.eventLoop
@@ -130,7 +125,7 @@ package final class MemberServer: Sendable {
                 let assembly = built.value
                 gate.value.open(assembly)
                 assembly.start(plan.remotes)
-                return MemberServer(assembly, plan, listeners)
+                return MemberServer(assembly, plan, ports)
             }.get()
         } catch let error as Fatal {
             throw error
@@ -173,13 +168,13 @@ package final class MemberServer: Sendable {
         )
     }
 
-    private init(_ assembly: Assembly, _ plan: Assembly.Plan, _ listeners: [Listener]) {
+    private init(_ assembly: Assembly, _ plan: Assembly.Plan, _ ports: MemberPorts) {
         identity = assembly.identity
         eventLoop = plan.eventLoop
         self.assembly = NIOLoopBound(assembly, eventLoop: plan.eventLoop)
-        self.listeners = listeners
-        peerAddresses = listeners[0].addresses
-        clientAddresses = listeners[1].addresses
+        self.ports = ports
+        peerAddresses = ports.peerAddresses
+        clientAddresses = ports.clientAddresses
         directory = plan.directory
         logger = plan.logger
     }
@@ -192,7 +187,7 @@ package final class MemberServer: Sendable {
         let handedOver = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { assembly.value.loop.handOver { handedOver.succeed() } }
         await settle(handedOver.futureResult)
-        for listener in listeners { await listener.close() }
+        await ports.close()
         let drained = eventLoop.makePromise(of: Void.self)
         eventLoop.execute {
             let port = assembly.value.clientPort
@@ -214,7 +209,7 @@ package final class MemberServer: Sendable {
 
     /// Ends at once, as a crash would for everything but the files, which are closed. For tests.
     package func kill() async {
-        for listener in listeners { await listener.close() }
+        await ports.close()
         await halt()
     }
 

@@ -1,0 +1,99 @@
+import NIOCore
+import TLS
+
+/// All listeners of a member.
+struct MemberPorts: Sendable {
+    /// The URLs of one flag.
+    private struct Group: Sendable {
+        let flag: String
+        let urls: [ListenURL]
+        let tls: TLSContext?
+        /// Nil for peers.
+        let role: ClientPort.Role?
+    }
+
+    /// Peers, clients, then the additional ones.
+    private let listeners: [Listener]
+
+    var peerAddresses: [SocketAddress] { listeners[0].addresses }
+    var clientAddresses: [SocketAddress] { listeners[1].addresses }
+
+    /// Binds every listen URL, or none. No connection is accepted yet.
+    static func bind(
+        _ settings: Settings,
+        _ security: PortSecurity,
+        _ gate: NIOLoopBoundBox<Gate>,
+        on eventLoop: any EventLoop
+    ) async throws(Fatal) -> MemberPorts {
+        var listeners: [Listener] = []
+        for group in groups(settings, security) {
+            do throws(Fatal) {
+                let listener = try await Listener.bind(
+                    group.urls,
+                    flag: group.flag,
+                    reusesPort: settings.ports.reusesPort,
+                    on: eventLoop
+                ) { channel, urls in
+                    let detector = TLSDetector(
+                        context: urls.contains(where: \.usesTLS) ? group.tls : nil,
+                        allowsPlaintext: !urls.allSatisfy(\.usesTLS),
+                        side: group.role == nil ? .peer : .client,
+                        rejections: security.rejections
+                    )
+                    try channel.pipeline.syncOperations.addHandler(detector)
+                    guard let role = group.role else { return try gate.value.acceptPeer(channel) }
+                    try gate.value.acceptClient(channel, role: role)
+                }
+                listeners.append(listener)
+            } catch {
+                await MemberPorts(listeners: listeners).close()
+                throw error
+            }
+        }
+        return MemberPorts(listeners: listeners)
+    }
+
+    private static func groups(_ settings: Settings, _ security: PortSecurity) -> [Group] {
+        let ports = settings.ports
+        let clientRole: ClientPort.Role = ports.httpURLs.isEmpty ? .grpcAndHTTP : .grpc
+        return [
+            Group(
+                flag: "listen-peer-urls",
+                urls: settings.listenPeerURLs,
+                tls: security.peers,
+                role: nil
+            ),
+            Group(
+                flag: "listen-client-urls",
+                urls: settings.listenClientURLs,
+                tls: security.clients,
+                role: clientRole
+            ),
+            Group(
+                flag: "listen-client-http-urls",
+                urls: ports.httpURLs,
+                tls: security.http,
+                role: .http
+            ),
+            Group(
+                flag: "listen-metrics-urls",
+                urls: ports.metricsURLs,
+                tls: security.http,
+                role: .metrics
+            ),
+        ]
+    }
+
+    func acceptPeers() {
+        listeners[0].startAccepting()
+    }
+
+    func acceptClients() {
+        for listener in listeners.dropFirst() { listener.startAccepting() }
+    }
+
+    /// Returns when the addresses are free.
+    func close() async {
+        for listener in listeners { await listener.close() }
+    }
+}
