@@ -111,6 +111,21 @@ extension RunningMembers {
             #expect(again.errors.contains("not empty or could not be read"))
         }
 
+        @Test(arguments: ["https://127.0.0.1:2380", "unix://m0:2380", "unixs://m0:2380"])
+        func `a restore takes peer URLs of every scheme`(url: String) async throws {
+            try makeDatabase("bare.db")
+            let restored = try await run(
+                "snapshot",
+                "restore",
+                "bare.db",
+                "--data-dir=d",
+                "--skip-hash-check",
+                "--initial-cluster=default=\(url)",
+                "--initial-advertise-peer-urls=\(url)"
+            )
+            #expect(restored.status == 0, "\(restored.errors)")
+        }
+
         @Test func `what a restore that was cut off has left is no hindrance`() async throws {
             try makeDatabase("bare.db")
             try FileDisk().createDirectory(path("d.restoring/member/store"))
