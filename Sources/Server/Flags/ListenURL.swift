@@ -13,6 +13,10 @@ package struct ListenURL: Hashable, Sendable, CustomStringConvertible {
     /// As the user wrote it: it is published and compared letter by letter.
     package let description: String
 
+    var isUnix: Bool {
+        if case .unix = address { true } else { false }
+    }
+
     /// The value of the `Host` header.
     var authority: String {
         switch address {

@@ -199,7 +199,7 @@ extension Settings {
 
     private func checkBindable(_ urls: [ListenURL]) throws(Fatal) {
         for url in urls where url.host != "localhost" && !IPAddress.isValid(url.host) {
-            guard case .tcp = url.address else { continue }
+            if url.isUnix { continue }
             throw Self.wrong(
                 "expected IP in URL for binding (\(url))",
                 "use an IP address or localhost"

@@ -54,15 +54,8 @@ struct AutoTLS {
         for urls: [ListenURL],
         validity: Duration
     ) throws(Fatal) -> IssuedCertificate {
-        var hosts: Set<String> = []
-        for url in urls {
-            // The name of a socket file need not be a valid DNS name.
-            if case .unix = url.address {
-                hosts.insert("localhost")
-            } else {
-                hosts.insert(url.host)
-            }
-        }
+        // The name of a socket file need not be a valid DNS name.
+        let hosts = Set<String>(urls.map { $0.isUnix ? "localhost" : $0.host })
         do throws(PKIError) {
             return try IssuedCertificate.selfSigned(hosts: hosts.sorted(), validity: validity)
         } catch {

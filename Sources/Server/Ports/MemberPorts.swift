@@ -8,8 +8,16 @@ struct MemberPorts: Sendable {
         let flag: String
         let urls: [ListenURL]
         let tls: TLSContext?
+        /// Replaces `tls` on Unix sockets.
+        var socketTLS: TLSContext?
         /// Nil for peers.
         let role: ClientPort.Role?
+
+        /// The context of the socket that these URLs share; nil if it serves only plaintext.
+        func context(for urls: [ListenURL]) -> TLSContext? {
+            guard let url = urls.first(where: \.usesTLS) else { return nil }
+            return url.isUnix ? socketTLS ?? tls : tls
+        }
     }
 
     /// Peers, clients, then the additional ones.
@@ -35,7 +43,7 @@ struct MemberPorts: Sendable {
                     on: eventLoop
                 ) { channel, urls in
                     let detector = TLSDetector(
-                        context: urls.contains(where: \.usesTLS) ? group.tls : nil,
+                        context: group.context(for: urls),
                         allowsPlaintext: !urls.allSatisfy(\.usesTLS),
                         side: group.role == nil ? .peer : .client,
                         rejections: security.rejections
@@ -61,6 +69,7 @@ struct MemberPorts: Sendable {
                 flag: "listen-peer-urls",
                 urls: settings.listenPeerURLs,
                 tls: security.peers,
+                socketTLS: security.peerSockets,
                 role: nil
             ),
             Group(

@@ -6,6 +6,8 @@ import TLS
 struct PortSecurity: Sendable {
     /// Each is nil if no URL of its listeners uses TLS.
     let peers: TLSContext?
+    /// For peers on Unix sockets, which have no IP address to compare with their certificate.
+    let peerSockets: TLSContext?
     let clients: TLSContext?
     /// For `--listen-client-http-urls` and `--listen-metrics-urls`.
     let http: TLSContext?
@@ -25,7 +27,9 @@ struct PortSecurity: Sendable {
         let protocols: [String] = ports.httpURLs.isEmpty ? ["http/1.1", "h2"] : ["h2"]
         clients = try Self.server(client, settings.listenClientURLs, protocols, logger)
         http = try Self.server(client, ports.httpURLs + ports.metricsURLs, ["http/1.1"], logger)
-        peers = try Self.server(peer, settings.listenPeerURLs, ["http/1.1"], logger)
+        let peerURLs = settings.listenPeerURLs
+        peers = try Self.server(peer, peerURLs.filter { !$0.isUnix }, ["http/1.1"], logger)
+        peerSockets = try Self.server(peer, peerURLs.filter(\.isUnix), ["http/1.1"], logger)
         dialer = PeerDialer(context: try Self.dialing(peer, logger))
         rejections = RejectionLog(logger: logger)
     }
@@ -39,6 +43,7 @@ struct PortSecurity: Sendable {
         guard urls.contains(where: \.usesTLS) else { return nil }
         var settings = flags.accepting
         settings.applicationProtocols = protocols
+        if urls.allSatisfy(\.isUnix) { settings.checksClientAddress = false }
         do throws(TLSError) {
             return try TLSContext(server: settings, onReloadFailure: reporter(flags.side, logger))
         } catch {

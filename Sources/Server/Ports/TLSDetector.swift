@@ -26,7 +26,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
 
     /// The content type of a TLS handshake record. No HTTP request starts with it.
     private static let handshakeRecord: UInt8 = 0x16
-    /// For the first byte and the handshake together.
+    /// For the first byte; the TLS handler limits the handshake.
     private static let timeout = TimeAmount.seconds(30)
 
     /// A nil `context` refuses TLS.
@@ -48,8 +48,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
         {
             remote = ip.contains(":") ? "[\(ip)]:\(port)" : "\(ip):\(port)"
         }
-        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) {
-            if self.state == .handshaking { self.reject("tls: handshake timed out") }
+        deadline = context.eventLoop.scheduleTask(in: Self.timeout) {
             channel.close(promise: nil)
         }
         context.fireChannelActive()
@@ -84,6 +83,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
 
     private func detect(_ data: NIOAny, _ context: ChannelHandlerContext) {
         guard let first = unwrapInboundIn(data).readableBytesView.first else { return }
+        deadline?.cancel()
         let pipeline = context.pipeline.syncOperations
         if first != Self.handshakeRecord {
             guard allowsPlaintext else {
