@@ -47,3 +47,19 @@ static inline const char *czlib_message(void *handle) {
     z_stream *stream = handle;
     return stream->msg != NULL ? stream->msg : "unsupported stream";
 }
+
+// Compresses the input into one gzip stream at the fastest level. Returns its size, or 0 if it does
+// not fit in the output.
+static inline size_t czlib_gzip(const unsigned char *input, size_t count, unsigned char *output,
+                                size_t capacity) {
+    z_stream stream = {0};
+    int status = deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, 31, 8, Z_DEFAULT_STRATEGY);
+    if (status != Z_OK) return 0;
+    stream.next_in = (Bytef *)input;
+    stream.avail_in = (uInt)count;
+    stream.next_out = output;
+    stream.avail_out = (uInt)capacity;
+    size_t size = deflate(&stream, Z_FINISH) == Z_STREAM_END ? stream.total_out : 0;
+    deflateEnd(&stream);
+    return size;
+}

@@ -3,16 +3,22 @@ package import NIOCore
 /// The messages of a stream that wait to be sent, each with its five octets of prefix. The first is
 /// kept apart, so that a unary call needs no array.
 package struct MessageQueue {
-    private var first: ByteBuffer?
-    private var rest: CircularBuffer<ByteBuffer>?
+    private struct Entry {
+        var body: ByteBuffer
+        let isCompressed: Bool
+    }
+
+    private var first: Entry?
+    private var rest: CircularBuffer<Entry>?
     private var prefixSent = 0
     /// Octets that wait, prefixes included.
     package private(set) var bytes = 0
 
     package init() {}
 
-    package mutating func append(_ message: ByteBuffer) {
-        bytes += message.readableBytes + 5
+    package mutating func append(_ body: ByteBuffer, isCompressed: Bool = false) {
+        bytes += body.readableBytes + 5
+        let message = Entry(body: body, isCompressed: isCompressed)
         if first == nil {
             first = message
         } else {
@@ -31,13 +37,13 @@ package struct MessageQueue {
             first = nil
             let prefix = min(left, 5 - prefixSent)
             if prefix > 0 {
-                writePrefix(prefix, UInt64(message.readableBytes), to: &out)
+                writePrefix(prefix, of: message, to: &out)
                 left -= prefix
             }
-            let body = min(left, message.readableBytes)
-            if var slice = message.readSlice(length: body) { out.writeBuffer(&slice) }
+            let body = min(left, message.body.readableBytes)
+            if var slice = message.body.readSlice(length: body) { out.writeBuffer(&slice) }
             left -= body
-            if prefixSent == 5, message.readableBytes == 0 {
+            if prefixSent == 5, message.body.readableBytes == 0 {
                 prefixSent = 0
                 first = rest?.popFirst()
             } else {
@@ -50,13 +56,16 @@ package struct MessageQueue {
         self = MessageQueue()
     }
 
-    private mutating func writePrefix(_ count: Int, _ length: UInt64, to out: inout ByteBuffer) {
+    private mutating func writePrefix(_ count: Int, of message: Entry, to out: inout ByteBuffer) {
+        let flag: UInt8 = message.isCompressed ? 1 : 0
+        let length = UInt64(message.body.readableBytes)
         if count == 5 {
-            out.writeInteger(0 as UInt8)
+            out.writeInteger(flag)
             out.writeInteger(UInt32(truncatingIfNeeded: length))
         } else {
+            let prefix = UInt64(flag) << 32 | length
             for offset in prefixSent..<(prefixSent + count) {
-                out.writeInteger(UInt8(truncatingIfNeeded: length >> UInt64(8 * (4 - offset))))
+                out.writeInteger(UInt8(truncatingIfNeeded: prefix >> UInt64(8 * (4 - offset))))
             }
         }
         prefixSent += count

@@ -13,7 +13,7 @@ package struct MessageReader {
     private var prefix: UInt64 = 0
     private var prefixCount = 0
     private var partial = ByteBuffer()
-    /// What the peer said in `grpc-encoding`, for the message about a compressed one.
+    /// The peer's `grpc-encoding`, which applies to messages marked as compressed.
     package var encoding: String?
 
     package init(limit: Int) { self.limit = limit }
@@ -25,8 +25,9 @@ package struct MessageReader {
     package var isAtBoundary: Bool { prefixCount == 0 }
 
     /// Takes octets from the chunk up to the end of a message. Nil: all were taken and more are
-    /// needed. Throws ResourceExhausted for a message above the limit, Unimplemented or Internal
-    /// for a compressed one; the stream cannot be read on after that.
+    /// needed. Throws ResourceExhausted for a message above the limit, also after decompression,
+    /// and Unimplemented or Internal for one that cannot be decompressed; the stream cannot be read
+    /// on after that.
     package mutating func next(_ chunk: inout ByteBuffer) throws(GRPCStatus) -> ByteBuffer? {
         while prefixCount < 5 {
             guard let octet = chunk.readInteger(as: UInt8.self) else { return nil }
@@ -39,8 +40,16 @@ package struct MessageReader {
             partial.writeBuffer(&chunk)
             return nil
         }
+        let isCompressed = prefix >> 32 == 1
         prefixCount = 0
         prefix = 0
+        guard let message = complete(from: &chunk, missing) else { return nil }
+        guard isCompressed else { return message }
+        return try Gzip.decompress(message, limit: limit)
+    }
+
+    /// The message whose last `missing` octets are at the start of the chunk.
+    private mutating func complete(from chunk: inout ByteBuffer, _ missing: Int) -> ByteBuffer? {
         guard partial.readableBytes > 0 else { return slice(&chunk, missing) }
         if var rest = chunk.readSlice(length: missing) { partial.writeBuffer(&rest) }
         let whole = partial
@@ -57,7 +66,7 @@ package struct MessageReader {
     private func checkPrefix() throws(GRPCStatus) {
         let flag = prefix >> 32
         let length = Int(prefix & 0xffff_ffff)
-        if flag == 1 {
+        if flag == 1, encoding != Gzip.name {
             if let encoding, encoding != "identity" {
                 let text = "grpc: Decompressor is not installed for grpc-encoding \"\(encoding)\""
                 throw GRPCStatus(.unimplemented, text)
@@ -65,7 +74,7 @@ package struct MessageReader {
             let text = "grpc: compressed flag set with identity or empty encoding"
             throw GRPCStatus(.internalError, text)
         }
-        if flag != 0 {
+        if flag > 1 {
             throw GRPCStatus(.internalError, "grpc: received unexpected payload format \(flag)")
         }
         if length > limit {

@@ -34,9 +34,9 @@ import Testing
         #expect(error?.message == "grpc: received message larger than max (11 vs. 10)")
     }
 
-    @Test func `compressed messages are refused`() {
+    @Test func `a compressed message needs a known encoding`() {
         var reader = MessageReader(limit: 10)
-        reader.encoding = "gzip"
+        reader.encoding = "deflate"
         var chunk = ByteBuffer(bytes: [1, 0, 0, 0, 1, 9])
         let error = #expect(throws: GRPCStatus.self) { try reader.next(&chunk) }
         #expect(error?.code == .unimplemented)

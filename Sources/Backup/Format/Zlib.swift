@@ -1,4 +1,4 @@
-// The only file that touches zlib.
+// The only file of this target that touches zlib.
 private import CZlib
 
 /// Decompresses deflate streams incrementally.

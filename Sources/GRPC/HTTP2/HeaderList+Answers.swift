@@ -4,13 +4,17 @@ extension HeaderList {
         ":status": "200", "content-type": "application/grpc",
     ]
 
+    static let gzipHeaders: HeaderList = [
+        ":status": "200", "content-type": "application/grpc", "grpc-encoding": Gzip.name,
+    ]
+
     static let okTrailers: HeaderList = ["grpc-status": "0", "grpc-message": ""]
 
     static func trailers(_ status: GRPCStatus, _ metadata: Metadata) -> HeaderList {
         var list = HeaderList()
         list.add("grpc-status", String(status.code.rawValue))
         list.add("grpc-message", PercentEncoding.encode(status.message))
-        if status.code == .unimplemented { list.add("grpc-accept-encoding", "identity") }
+        if status.code == .unimplemented { list.add("grpc-accept-encoding", "identity,gzip") }
         list.add(metadata)
         return list
     }

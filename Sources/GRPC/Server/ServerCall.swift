@@ -22,6 +22,8 @@ package class ServerCall {
     /// The end of the answer; set once it is decided, nothing is queued after that.
     final var trailers: HeaderList?
     final var hasSentHeaders = false
+    /// Responses use the encoding of the request, as in grpc-go.
+    final let usesGzip: Bool
     /// Octets of requests counted in the connection's `heldBytes`.
     final var heldBytes = 0
     /// What else the call counts there, as long as it lasts.
@@ -38,6 +40,7 @@ package class ServerCall {
         id = head.id
         reader = MessageReader(limit: limit)
         reader.encoding = head.encoding
+        usesGzip = head.encoding == Gzip.name
         self.connection = connection
     }
 

@@ -273,15 +273,17 @@ extension ServerConnection {
     func release(_ count: Int) { heldBytes -= count }
 
     func enqueue(_ message: ByteBuffer, _ call: ServerCall) {
-        unsentBytes += message.readableBytes + 5
-        call.queue.append(message)
+        let compressed = call.usesGzip ? Gzip.compress(message) : nil
+        let body = compressed ?? message
+        unsentBytes += body.readableBytes + 5
+        call.queue.append(body, isCompressed: compressed != nil)
     }
 
     func sendHeaders(_ call: ServerCall) {
         guard !call.hasSentHeaders, !isEnding else { return }
         call.hasSentHeaders = true
         pings.noteProgress()
-        submitResponse(call.id, HeaderList.okHeaders, slot: call.slot)
+        submitResponse(call.id, call.usesGzip ? .gzipHeaders : .okHeaders, slot: call.slot)
         sendSoon()
     }
 
