@@ -15,6 +15,8 @@ package struct GRPCStatus: Error, Sendable, Hashable, CustomStringConvertible {
     /// The call did what was asked.
     package static let ok = GRPCStatus(.ok, "")
 
+    static let deadlineExceeded = GRPCStatus(.deadlineExceeded, "context deadline exceeded")
+
     package var description: String {
         message.isEmpty ? code.name : "\(code.name): \(message)"
     }

@@ -19,9 +19,18 @@ package final class UnaryCall: ServerCall {
         super.init(head, connection, limit: connection.configuration.maxReceiveMessageSize)
     }
 
+    init(_ local: LocalCall, _ handler: @escaping (UnaryCall) -> Void) {
+        self.handler = handler
+        super.init(local)
+    }
+
     /// Answers with a message and status OK.
     package func respond(_ message: ByteBuffer, trailers: Metadata = [:]) {
         guard !isOver else { return }
+        guard let connection else {
+            local?.enqueue(message)
+            return self.end(.ok, trailers)
+        }
         onCancel = nil
         connection.enqueue(message, self)
         let end =
@@ -36,7 +45,7 @@ package final class UnaryCall: ServerCall {
     }
 
     override func received(_ chunk: ByteBuffer) {
-        connection.consume(id, chunk.readableBytes)
+        connection?.consume(id, chunk.readableBytes)
         guard !isOver else { return }
         var chunk = chunk
         do throws(GRPCStatus) {
@@ -47,6 +56,7 @@ package final class UnaryCall: ServerCall {
                 hasRequest = true
                 request = message
             }
+            guard let connection else { return }
             let held = reader.heldBytes + request.readableBytes
             guard connection.hold(held - heldBytes) else { throw ServerConnection.heldTooMuch }
             heldBytes = held
@@ -60,17 +70,17 @@ package final class UnaryCall: ServerCall {
         guard hasRequest, reader.isAtBoundary else {
             return fail(GRPCStatus(.internalError, "grpc: the request ended before its message"))
         }
-        connection.dispatch(self)
+        if let connection { connection.dispatch(self) } else { run() }
     }
 
     override func letGo() {
         request = ByteBuffer()
         reader = MessageReader(limit: 0)
-        connection.release(heldBytes)
+        connection?.release(heldBytes)
         heldBytes = 0
         if isWaiting {
             isWaiting = false
-            connection.stopsWaiting()
+            connection?.stopsWaiting()
         }
     }
 
@@ -78,7 +88,7 @@ package final class UnaryCall: ServerCall {
     func run() {
         isWaiting = false
         guard !isOver else { return }
-        connection.release(heldBytes)
+        connection?.release(heldBytes)
         heldBytes = 0
         handler(self)
     }

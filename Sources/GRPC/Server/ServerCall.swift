@@ -14,7 +14,9 @@ package class ServerCall {
     /// Called once if the call is cancelled before it was answered.
     package final var onCancel: (() -> Void)?
 
-    final let connection: ServerConnection
+    /// A call has either a connection or a client in this process.
+    final let connection: ServerConnection?
+    final let local: LocalCall?
     final let id: Int32
     final var slot = 0
     final var reader: MessageReader
@@ -42,10 +44,25 @@ package class ServerCall {
         reader.encoding = head.encoding
         usesGzip = head.encoding == Gzip.name
         self.connection = connection
+        local = nil
+    }
+
+    init(_ local: LocalCall) {
+        path = local.path
+        metadata = local.origin.metadata
+        ownSize = 0
+        deadline = local.origin.deadline
+        id = 0
+        reader = MessageReader(limit: local.maxRequestSize)
+        usesGzip = false
+        connection = nil
+        self.local = local
     }
 
     /// The client's address.
-    package final var remoteAddress: SocketAddress? { connection.remoteAddress }
+    package final var remoteAddress: SocketAddress? {
+        connection?.remoteAddress ?? local?.origin.remoteAddress
+    }
 
     /// It was answered to its end, or is cancelled.
     package final var isOver: Bool { isCancelled || trailers != nil }
@@ -54,7 +71,9 @@ package class ServerCall {
     final func end(_ status: GRPCStatus, _ metadata: Metadata) {
         guard !isOver else { return }
         onCancel = nil
-        connection.end(self, HeaderList.trailers(status, metadata))
+        if let connection { return connection.end(self, HeaderList.trailers(status, metadata)) }
+        trailers = HeaderList()
+        local?.end(status)
     }
 
     final func cancel() {

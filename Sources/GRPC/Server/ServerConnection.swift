@@ -328,7 +328,7 @@ extension ServerConnection {
         for call in calls.all {
             guard let deadline = call.deadline, !call.isOver else { continue }
             if deadline <= now {
-                call.abort(GRPCStatus(.deadlineExceeded, "context deadline exceeded"))
+                call.abort(.deadlineExceeded)
             } else {
                 watch(deadline)
             }

@@ -25,8 +25,10 @@ package final class ServerStream: ServerCall {
         super.init(head, connection, limit: connection.configuration.maxReceiveMessageSize)
     }
 
+    override init(_ local: LocalCall) { super.init(local) }
+
     /// Octets sent by the application that have not left for the socket yet.
-    package var bufferedBytes: Int { queue.bytes }
+    package var bufferedBytes: Int { local?.bufferedBytes ?? queue.bytes }
 
     /// Stops the flow of messages: the client may send no more than the stream's window ahead.
     package func pauseReading() { isPaused = true }
@@ -36,21 +38,22 @@ package final class ServerStream: ServerCall {
         guard isPaused else { return }
         isPaused = false
         deliver()
-        connection.sendSoon()
+        connection?.sendSoon()
     }
 
     /// Sends the response's headers now, without waiting for the first message.
     package func sendHeaders() {
         guard !isOver else { return }
-        connection.sendHeaders(self)
+        connection?.sendHeaders(self)
     }
 
     /// Queues a message. Nothing limits the queue but the application, which watches
     /// `bufferedBytes` and `onWritable`.
     package func send(_ message: ByteBuffer) {
         guard !isOver else { return }
-        connection.enqueue(message, self)
-        connection.resumeSending(self)
+        if let local { return local.enqueue(message) }
+        connection?.enqueue(message, self)
+        connection?.resumeSending(self)
     }
 
     /// Ends the call once the queued messages have been sent.
@@ -59,11 +62,11 @@ package final class ServerStream: ServerCall {
     }
 
     override func received(_ chunk: ByteBuffer) {
-        guard !isOver else { return connection.consume(id, chunk.readableBytes) }
+        guard !isOver else { return consume(chunk.readableBytes) }
         var chunk = chunk
         if unread.readableBytes == 0 { deliver(from: &chunk) }
         guard chunk.readableBytes > 0 else { return }
-        guard !isOver else { return connection.consume(id, chunk.readableBytes) }
+        guard !isOver else { return consume(chunk.readableBytes) }
         unread.writeBuffer(&chunk)
         settleHeldBytes()
     }
@@ -75,7 +78,7 @@ package final class ServerStream: ServerCall {
 
     override func sent() {
         guard !isOver, onWritable != nil else { return }
-        connection.notifyWritable(self)
+        connection?.notifyWritable(self)
     }
 
     /// Hands out what has waited.
@@ -106,19 +109,23 @@ package final class ServerStream: ServerCall {
             while !isPaused, !isOver, chunk.readableBytes > 0, let onMessage {
                 let before = chunk.readableBytes
                 let message = try reader.next(&chunk)
-                connection.consume(id, before - chunk.readableBytes)
+                consume(before - chunk.readableBytes)
                 if let message { onMessage(message) }
             }
             settleHeldBytes()
         } catch {
-            connection.consume(id, chunk.readableBytes)
+            consume(chunk.readableBytes)
             chunk.moveReaderIndex(to: chunk.writerIndex)
             abort(error)
         }
     }
 
+    /// Returns flow control credit to the client.
+    private func consume(_ count: Int) { connection?.consume(id, count) }
+
     /// Counts what is kept here against what the connection may keep.
     private func settleHeldBytes() {
+        guard let connection else { return }
         let held = unread.readableBytes + reader.heldBytes
         if held > heldBytes, !connection.hold(held - heldBytes) {
             return abort(ServerConnection.heldTooMuch)
