@@ -121,6 +121,7 @@ final class Assembly {
         if settings.keepaliveIntervalNanoseconds > 0 {
             configuration.keepalive.time = .nanoseconds(settings.keepaliveIntervalNanoseconds)
         }
+        configuration.router = LayeredRouter(over: configuration, calls)
         return ClientPort(
             configuration: configuration,
             endpoints: HealthEndpoints(loop: loop, announced: settings.announced),
