@@ -17,6 +17,11 @@ package enum GRPCTimeout {
         return .nanoseconds(overflow ? year : min(product, year))
     }
 
+    package static func parse(text: String) -> TimeAmount? {
+        let octets = Array(text.utf8)
+        return unsafe parse(octets.span.bytes)
+    }
+
     /// The finest writing of a time that fits in eight digits, rounded up so as to be no shorter.
     package static func format(_ time: TimeAmount) -> String {
         let units: [(Int64, String)] = [

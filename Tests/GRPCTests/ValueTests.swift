@@ -69,7 +69,6 @@ import Testing
     }
 
     private func parse(_ text: String) -> TimeAmount? {
-        let octets = Array(text.utf8)
-        return unsafe GRPCTimeout.parse(octets.span.bytes)
+        GRPCTimeout.parse(text: text)
     }
 }

@@ -16,20 +16,23 @@ final class ClientPort {
     private let configuration: GRPCServerConfiguration
     private let flushQueue: FlushQueue
     private let endpoints: HealthEndpoints
+    private let http: ClientHTTP
     private var servers: [ObjectIdentifier: GRPCServerHandler] = [:]
     private var channels: [ObjectIdentifier: any Channel] = [:]
     private var whenEmpty: (() -> Void)?
 
-    /// No route of HTTP/1.1 here takes more.
-    private static let maxBodyBytes = 64 << 10
+    /// No route of HTTP/1.1 but the gateway's takes more.
+    static let maxBodyBytes = 64 << 10
 
     init(
         configuration: GRPCServerConfiguration,
         endpoints: HealthEndpoints,
+        http: ClientHTTP,
         eventLoop: any EventLoop
     ) {
         self.configuration = configuration
         self.endpoints = endpoints
+        self.http = http
         flushQueue = FlushQueue(eventLoop: eventLoop)
     }
 
@@ -76,11 +79,7 @@ final class ClientPort {
     }
 
     private func installHTTP(_ channel: any Channel) throws {
-        let exchange = HTTPExchange(
-            onHead: { _, _ in .readBody(limit: Self.maxBodyBytes) },
-            onRequest: { head, _, reply in self.endpoints.answer(head, reply) },
-            onClosed: { _ in }
-        )
+        let exchange = http.exchange(on: channel, otherRoutes: endpoints.answer)
         try channel.pipeline.syncOperations.configureHTTPServerPipeline()
         try channel.pipeline.syncOperations.addHandler(exchange)
     }

@@ -10,7 +10,6 @@ extension FlagTable {
             ("backend-batch-limit", .signed, "0"),
             ("auth-token-ttl", .unsigned, "300"),
             ("bcrypt-cost", .unsigned, "10"),
-            ("cors", .text, "*"),
             ("metrics", .text, "basic"),
             // etcd's gateway dials its own client port with these; ours calls in process.
             ("client-cert-file", .text, ""),
@@ -38,7 +37,6 @@ extension FlagTable {
             ("local-address", .text, ""),
             ("raft-read-timeout", .duration, "5s"),
             ("raft-write-timeout", .duration, "5s"),
-            ("enable-grpc-gateway", .boolean, "true"),
         ].map(inert)
         + bothNames.flatMap { [inert($0), inert(("experimental-" + $0.0, $0.1, $0.2))] }
         + [

@@ -10,8 +10,7 @@ extension FlagTable {
             refused("enable-v2", .boolean, "false", "the v2 API is not implemented"),
             refused("enable-pprof", .boolean, "false", "there is no Go runtime to profile"),
             refused("proxy", .text, "off", "the v2 proxy is not implemented"),
-            refused("gateway", .text, "", "the gateway is not implemented"),
-            refused("host-whitelist", .text, "*", "host names are not checked"),
+            refused("gateway", .text, "", "etcd's TCP proxy is not implemented"),
             refused("enable-log-rotation", .boolean, "false", "logs always go to standard error"),
             Flag(
                 "log-outputs",

@@ -3,7 +3,8 @@ import EditDistance
 /// Every flag of etcd 3.4 to 3.6, and our own, with what it does here.
 package enum FlagTable {
     package static let all: [Flag] =
-        member + ports + limits + clustering + history + features + observing + missing + inert
+        member + ports + limits + clustering + history + features + observing + clientHTTP
+        + missing + inert
 
     /// Finds a flag by its exact name.
     package static func flag(named name: String) -> Flag? {

@@ -32,6 +32,7 @@ package struct Settings: Sendable {
     package var maxTransactionOperations: Int
     package var maxRequestBytes: Int
     package var maxConcurrentStreams: UInt32
+    var http: HTTPSettings
     package var keepaliveMinimumNanoseconds: Int64
     package var keepaliveIntervalNanoseconds: Int64
     package var keepaliveTimeoutNanoseconds: Int64
@@ -92,6 +93,7 @@ extension Settings {
         maxTransactionOperations = try flags.count("max-txn-ops")
         maxRequestBytes = try flags.count("max-request-bytes")
         maxConcurrentStreams = UInt32(clamping: try flags.count("max-concurrent-streams"))
+        http = HTTPSettings(flags)
         keepaliveMinimumNanoseconds = flags.nanoseconds("grpc-keepalive-min-time")
         keepaliveIntervalNanoseconds = flags.nanoseconds("grpc-keepalive-interval")
         keepaliveTimeoutNanoseconds = flags.nanoseconds("grpc-keepalive-timeout")

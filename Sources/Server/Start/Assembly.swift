@@ -122,9 +122,13 @@ final class Assembly {
             configuration.keepalive.time = .nanoseconds(settings.keepaliveIntervalNanoseconds)
         }
         configuration.router = LayeredRouter(over: configuration, calls)
+        let http = ClientHTTP(settings.http, configuration, eventLoop: loop.eventLoop) {
+            settings.trustsClientCommonName && loop.member.keyspace.auth.isEnabled
+        }
         return ClientPort(
             configuration: configuration,
             endpoints: HealthEndpoints(loop: loop, announced: settings.announced),
+            http: http,
             eventLoop: loop.eventLoop
         )
     }

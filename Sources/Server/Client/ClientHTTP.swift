@@ -1,0 +1,125 @@
+import GRPC
+import NIOCore
+import NIOHTTP1
+import TLS
+
+/// HTTP/1.1 on the client port: checks the host name, adds CORS headers, and passes each request to
+/// the JSON gateway or to the other routes.
+final class ClientHTTP {
+    typealias Routes = (HTTPRequestHead, @escaping (HTTPAnswer) -> Void) -> Void
+
+    private let settings: HTTPSettings
+    private let gateway: Gateway?
+    private let identifiesByCertificate: () -> Bool
+
+    /// - Parameter identifiesByCertificate: Whether a certificate's common name is a user name for
+    ///   gRPC calls at present.
+    init(
+        _ settings: HTTPSettings,
+        _ configuration: GRPCServerConfiguration,
+        eventLoop: any EventLoop,
+        identifiesByCertificate: @escaping () -> Bool
+    ) {
+        self.settings = settings
+        gateway = settings.servesGateway ? Gateway(configuration, eventLoop: eventLoop) : nil
+        self.identifiesByCertificate = identifiesByCertificate
+    }
+
+    /// The last handler of a connection's HTTP pipeline.
+    func exchange(on channel: any Channel, otherRoutes: @escaping Routes) -> HTTPExchange {
+        // The pipeline passes on one request at a time. An open call keeps itself alive.
+        weak var current: GatewayCall?
+        return HTTPExchange(
+            onHead: { head, _ in self.receive(head, channel) },
+            onRequest: { head, body, reply in
+                // A finished response lets the next pipelined request start from within `serve`.
+                if let call = self.serve(head, body, channel, otherRoutes, reply) { current = call }
+            },
+            onClosed: { _ in current?.cancel() }
+        )
+    }
+
+    private func receive(_ head: HTTPRequestHead, _ channel: any Channel) -> HTTPExchange.Reception
+    {
+        guard let gateway, Gateway.routeName(of: head) != nil else {
+            return .readBody(limit: ClientPort.maxBodyBytes)
+        }
+        // curl waits a second for this before it sends a large body.
+        if head.headers.first(name: "expect")?.lowercased() == "100-continue" {
+            let interim = HTTPResponseHead(version: .http1_1, status: .continue)
+            channel.writeAndFlush(HTTPServerResponsePart.head(interim), promise: nil)
+        }
+        return .readBody(limit: gateway.maxBodyBytes)
+    }
+
+    private func serve(
+        _ head: HTTPRequestHead,
+        _ body: ByteBuffer,
+        _ channel: any Channel,
+        _ otherRoutes: Routes,
+        _ reply: @escaping (HTTPAnswer) -> Void
+    ) -> GatewayCall? {
+        if let rejection = rejection(of: head, channel) {
+            reply(rejection)
+            return nil
+        }
+        let cors = corsHeaders(head)
+        let send: (HTTPAnswer) -> Void = { answer in
+            var answer = answer
+            answer.headers.add(contentsOf: cors)
+            reply(answer)
+        }
+        if head.method == .OPTIONS {
+            send(HTTPAnswer(.ok))
+        } else if let gateway, let name = Gateway.routeName(of: head) {
+            let response = GatewayResponse(to: head, on: channel, streamHeaders: cors, send: send)
+            return gateway.serve(name, body, response)
+        } else {
+            otherRoutes(head, send)
+        }
+        return nil
+    }
+
+    private func rejection(of head: HTTPRequestHead, _ channel: any Channel) -> HTTPAnswer? {
+        let commonName = channel.tlsPeerCertificate?.commonName ?? ""
+        if !commonName.isEmpty, gateway != nil, Gateway.routeName(of: head) != nil,
+            identifiesByCertificate()
+        {
+            let text = """
+                CommonName of client sending a request against gateway will be ignored and not \
+                used as expected
+                """
+            return .error(.badRequest, text)
+        }
+        // The list guards against DNS rebinding, which TLS prevents by itself.
+        guard let allowed = settings.allowedHosts, !Self.usesTLS(channel) else { return nil }
+        let host = Self.hostName(head.headers.first(name: "host") ?? "")
+        guard !allowed.contains(host) else { return nil }
+        let text =
+            "host \(JSONText.string(host)) is not allowed; add it to --host-whitelist or use TLS"
+        return .error(.misdirectedRequest, text)
+    }
+
+    private static func usesTLS(_ channel: any Channel) -> Bool {
+        (try? channel.pipeline.syncOperations.handler(type: TLSHandler.self)) != nil
+    }
+
+    /// A `Host` header without its port, and then without the brackets of an IPv6 address.
+    private static func hostName(_ header: String) -> String {
+        guard !header.hasSuffix("]"), let colon = header.lastIndex(of: ":") else { return header }
+        return String(header[..<colon]).filter { $0 != "[" && $0 != "]" }
+    }
+
+    private func corsHeaders(_ head: HTTPRequestHead) -> HTTPHeaders {
+        var origin = "*"
+        if let allowed = settings.allowedOrigins {
+            origin = head.headers.first(name: "origin") ?? ""
+            guard allowed.contains(origin) else { return [:] }
+        }
+        return [
+            "Access-Control-Allow-Headers": "accept, content-type, authorization",
+            "Access-Control-Allow-Methods": "POST, GET, OPTIONS, PUT, DELETE",
+            "Access-Control-Allow-Origin": origin,
+        ]
+    }
+}

@@ -1,0 +1,89 @@
+import GRPC
+import NIOCore
+import NIOHTTP1
+
+/// etcd's JSON gateway: serves HTTP requests by calling the gRPC methods in process.
+final class Gateway {
+    /// Leaves room for Base64 and field names; the encoded request has gRPC's limit.
+    let maxBodyBytes: Int
+    let client: LocalClient
+
+    /// etcd's gateway uses one gRPC connection, so `--max-concurrent-streams` limits all its calls.
+    private var freeSlots: Int
+    private var waiting: [GatewayCall] = []
+
+    init(_ configuration: GRPCServerConfiguration, eventLoop: any EventLoop) {
+        maxBodyBytes = 2 * configuration.maxReceiveMessageSize
+        client = LocalClient(configuration, eventLoop: eventLoop)
+        let limit = configuration.maxConcurrentStreams
+        freeSlots = limit == 0 ? Int.max : Int(limit)
+    }
+
+    /// The path after `/v3/` or `/v3beta/`; nil if the request is not for the gateway.
+    static func routeName(of head: HTTPRequestHead) -> String? {
+        let path = head.uri.prefix(while: { $0 != "?" })
+        for prefix in ["/v3/", "/v3beta/"] where path.hasPrefix(prefix) {
+            return String(path.dropFirst(prefix.count))
+        }
+        return nil
+    }
+
+    /// Returns the call to cancel if the connection closes; nil if the request was rejected.
+    func serve(_ name: String, _ body: ByteBuffer, _ response: GatewayResponse) -> GatewayCall? {
+        guard let route = GatewayRoute.named(name) else {
+            response.send(.error(.notFound, "Not Found"))
+            return nil
+        }
+        guard response.request.method == .POST else {
+            response.send(.methodNotAllowed("POST"))
+            return nil
+        }
+        do throws(GRPCStatus) {
+            var origin = try Self.origin(response.request.headers)
+            origin.remoteAddress = response.channel.remoteAddress
+            let requests = try GatewayJSON.requests(in: body, for: route)
+            let call = GatewayCall(route, requests, origin, response, self)
+            waiting.append(call)
+            startWaitingCalls()
+            return call
+        } catch {
+            response.send(GatewayJSON.answer(error))
+            return nil
+        }
+    }
+
+    /// A call has ended, or was canceled before it started.
+    func remove(_ call: GatewayCall, hadSlot: Bool) {
+        if hadSlot { freeSlots += 1 } else { waiting.removeAll { $0 === call } }
+        startWaitingCalls()
+    }
+
+    private func startWaitingCalls() {
+        while freeSlots > 0, !waiting.isEmpty {
+            freeSlots -= 1
+            waiting.removeFirst().start()
+        }
+    }
+
+    /// The client's certificate is left out: as in etcd, only a token identifies a user here.
+    private static func origin(_ headers: HTTPHeaders) throws(GRPCStatus) -> CallOrigin {
+        var origin = CallOrigin()
+        origin.metadata.add("grpcgateway-accept", headers.first(name: "accept") ?? "*/*")
+        let prefix = "grpc-metadata-"
+        for (field, value) in headers {
+            let name = field.lowercased()
+            if name == "authorization" {
+                origin.metadata.add(name, value)
+            } else if name.hasPrefix(prefix) {
+                origin.metadata.add(String(name.dropFirst(prefix.count)), value)
+            }
+        }
+        if let text = headers.first(name: "grpc-timeout") {
+            guard let timeout = GRPCTimeout.parse(text: text) else {
+                throw GRPCStatus(.invalidArgument, "invalid grpc-timeout: \(text)")
+            }
+            origin.deadline = NIODeadline.now() + timeout
+        }
+        return origin
+    }
+}

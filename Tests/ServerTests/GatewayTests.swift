@@ -1,0 +1,154 @@
+import EtcdClient
+import EtcdProto
+import FoundationEssentials
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import TestKit
+import Testing
+
+extension RunningMembers {
+    /// What the conformance scenarios cannot show of the JSON gateway.
+    @Suite(.timeLimit(.minutes(2))) struct GatewayTests {
+        private func withMember(
+            _ flags: [String] = [],
+            _ body: (_ port: Int, _ client: EtcdClient) async throws -> Void
+        ) async throws {
+            try await TestCluster.with(size: 1) { cluster in
+                try await cluster.start(0, extra: flags)
+                _ = try await cluster.leader()
+                let port = await cluster.clientPort(0)
+                let client = await cluster.client(0)
+                try await body(port, client)
+            }
+        }
+
+        private func post(
+            _ path: String,
+            _ json: String,
+            _ port: Int,
+            headers: HTTPHeaders = [:]
+        ) async throws -> PlainHTTP.Answer {
+            let body = Array(json.utf8)
+            return try await PlainHTTP.get(
+                path,
+                port: port,
+                method: .POST,
+                headers: headers,
+                body: body
+            )
+        }
+
+        /// Sends a request and leaves its connection open.
+        private func open(_ path: String, _ json: String, _ port: Int) async throws -> any Channel {
+            let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+                .connect(host: "127.0.0.1", port: port).get()
+            let head = "POST \(path) HTTP/1.1\r\nHost: x\r\nContent-Length: \(json.utf8.count)"
+            try await channel.writeAndFlush(ByteBuffer(string: "\(head)\r\n\r\n\(json)")).get()
+            return channel
+        }
+
+        private func awaitKeys(_ count: Int64, _ client: EtcdClient) async throws {
+            var request = RangeRequest("l/")
+            request.rangeEnd = Data("l0".utf8)
+            try await eventually("the lock has \(count) keys") {
+                try await client.range(request).count == count
+            }
+        }
+
+        @Test func `errors have etcd's body and status`() async throws {
+            try await withMember { port, _ in
+                let empty = try await post("/v3/kv/put", "", port)
+                let text = #""etcdserver: key is not provided""#
+                #expect(empty.status == 400)
+                #expect(empty.body == #"{"error":\#(text),"code":3,"message":\#(text)}"#)
+                let malformed: [String] = [
+                    "x", "[]", "{", #"{"key":"!"}"#, #"{"key":"YQ==","sort_order":"descend"}"#,
+                    #"{"key":"\"#,
+                ]
+                for json in malformed {
+                    let answer = try await post("/v3/kv/range", json, port)
+                    #expect(answer.status == 400, "\(json)")
+                    #expect(answer.body.contains(#""code":3"#), "\(json)")
+                }
+                let many = try await post("/v3/watch", String(repeating: "{}", count: 10_001), port)
+                #expect(many.status == 429)
+            }
+        }
+
+        @Test func `a body may hold a request up to the size limit`() async throws {
+            try await withMember(["--max-request-bytes=100000"]) { port, _ in
+                // Four characters are three bytes; gRPC's limit is 512 KiB above the request's.
+                let cases: [(Int, Int)] = [(120_000, 200), (200_000, 400), (1_000_000, 429)]
+                for (length, status) in cases {
+                    let value = String(repeating: "A", count: length)
+                    let json = #"{"key":"YQ==","value":"\#(value)"}"#
+                    let answer = try await post("/v3/kv/put", json, port)
+                    #expect(answer.status == status, "\(answer.body)")
+                }
+            }
+        }
+
+        @Test func `a waiter's key is deleted when it disconnects or times out`() async throws {
+            try await withMember { port, client in
+                let lock = #"{"name":"bA=="}"#
+                #expect(try await post("/v3/lock/lock", lock, port).status == 200)
+                let waiter = try await open("/v3/lock/lock", lock, port)
+                try await awaitKeys(2, client)
+                try await waiter.close().get()
+                try await awaitKeys(1, client)
+                let late = try await post(
+                    "/v3/lock/lock",
+                    lock,
+                    port,
+                    headers: ["Grpc-Timeout": "200m"]
+                )
+                #expect(late.status == 504)
+                try await awaitKeys(1, client)
+            }
+        }
+
+        @Test func `calls above the stream limit wait for an open one to end`() async throws {
+            try await withMember(["--max-concurrent-streams=1"]) { port, client in
+                let lock = #"{"name":"bA=="}"#
+                #expect(try await post("/v3/lock/lock", lock, port).status == 200)
+                let waiter = try await open("/v3/lock/lock", lock, port)
+                try await awaitKeys(2, client)
+                let put = try await open("/v3/kv/put", #"{"key":"YQ=="}"#, port)
+                try await Task.sleep(for: .milliseconds(200))
+                #expect(try await client.range(RangeRequest("a")).count == 0)
+                try await waiter.close().get()
+                try await eventually("the put is served") {
+                    try await client.range(RangeRequest("a")).count == 1
+                }
+                try await put.close().get()
+            }
+        }
+
+        @Test func `the gateway can be turned off, and origins limited`() async throws {
+            let flags = ["--enable-grpc-gateway=false", "--cors=http://a.example:80"]
+            try await withMember(flags + ["--host-whitelist=127.0.0.1"]) { port, _ in
+                #expect(try await post("/v3/kv/range", #"{"key":"YQ=="}"#, port).status == 404)
+                for origin in ["http://a.example:80", "http://b.example:80"] {
+                    let answer = try await PlainHTTP.get(
+                        "/version",
+                        port: port,
+                        headers: ["Origin": origin]
+                    )
+                    let allowed: String? = answer.headers.first(name: "Access-Control-Allow-Origin")
+                    #expect(answer.status == 200)
+                    #expect((allowed == origin) == origin.contains("//a."))
+                    #expect((allowed == nil) == origin.contains("//b."))
+                }
+            }
+        }
+
+        @Test func `a host name that is not listed is rejected`() async throws {
+            try await withMember(["--host-whitelist=a.example,localhost"]) { port, _ in
+                let answer = try await post("/v3/kv/range", #"{"key":"YQ=="}"#, port)
+                #expect(answer.status == 421)
+                #expect(answer.body.contains("--host-whitelist"))
+            }
+        }
+    }
+}
