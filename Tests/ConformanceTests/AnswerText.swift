@@ -106,7 +106,7 @@ struct AnswerText {
     {
         if Self.unlike.contains("\(call).\(name)") { return "#" }
         if name == "hash", !isAlone { return "#" }
-        if name.hasSuffix("revision"), let revision = Int64(value) {
+        if name.hasSuffix("revision") || name == "rev", let revision = Int64(value) {
             return names.revision(revision)
         }
         if Self.ids.contains(name) { return names.id(value) }

@@ -17,7 +17,7 @@ import TestKit
 ///     Snapshot                        the whole stream of a snapshot, told in one line
 ///
 /// `Watch@b`, `recv@b`, `KeepAlive@b`: another stream, named b. ``Names/fill(_:)`` tells what else
-/// may stand in a request.
+/// may stand in a request. ``ConcurrencyCalls`` and ``GatewayCalls`` add more calls.
 final class Conversation {
     private let connection: GRPCConnection
     private let isAlone: Bool
@@ -25,6 +25,7 @@ final class Conversation {
     private var leases: [UInt64] = []
     private var streams: [String: ClientStream] = [:]
     private var transcript: [String] = []
+    private lazy var concurrency = ConcurrencyCalls(connection)
 
     private static let patience = TimeAmount.seconds(20)
 
@@ -64,6 +65,7 @@ final class Conversation {
     /// Ends what outlives calls: streams and leases.
     private func end() async {
         for stream in streams.values { stream.cancel() }
+        concurrency.end()
         for id in leases {
             let request = LeaseRevokeRequest.with { $0.id = Int64(bitPattern: id) }
             guard let bytes: [UInt8] = try? request.serializedBytes() else { continue }
@@ -84,6 +86,8 @@ final class Conversation {
             }
             return
         }
+        if let lines = try await concurrency.perform(line, names) { return transcript += lines }
+        if let lines = try GatewayCalls.perform(line, names) { return transcript += lines }
         let parts = words.removeFirst().split(separator: "@").map(String.init)
         let text = words.joined(separator: " ")
         let stream = parts.count > 1 ? parts[1] : ""
