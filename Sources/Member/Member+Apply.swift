@@ -108,6 +108,8 @@ extension Member {
             write(membership.writesForDowngrade(), at: entry)
             return .success(.none)
         }
+        // Measured before the write, which would otherwise be counted twice.
+        let fitsQuota = quota.allows(request, size: spaceTaken)
         let outcome = keyspace.apply(
             request,
             index: entry.index.rawValue,
@@ -117,7 +119,7 @@ extension Member {
         if case .success = outcome.result { leases.applied(request) }
         // The write stands, since others may have room for it; its client learns that there is
         // none left here.
-        if case .success = outcome.result, !quota.allows(request, size: spaceTaken) {
+        if case .success = outcome.result, !fitsQuota {
             return .failure(.noSpace)
         }
         return outcome.result

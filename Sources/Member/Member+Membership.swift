@@ -93,7 +93,8 @@ extension Member {
         switch change {
         case .add(let member):
             if !member.isLearner && !membership.canAddVoter { return .memberNotEnoughStarted }
-            return active == voters.count ? nil : .unhealthy
+            // The quorum must hold with one more voter, which is down until it has started.
+            return voters.count == 1 || active >= (voters.count + 1) / 2 + 1 ? nil : .unhealthy
         case .remove(let id):
             guard membership.member(id)?.isLearner == false else { return nil }
             if !membership.canRemoveVoter(id) { return .memberNotEnoughStarted }

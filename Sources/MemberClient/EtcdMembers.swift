@@ -138,15 +138,16 @@ package final class EtcdMembers: Members {
     ) async throws(MemberError) -> HashComparison.Answer {
         let client = isUnmanaged ? anonymousClient(url) : client(url)
         do throws(EtcdClientError) {
+            // An idle cluster may be compacted at its newest revision. Requested by number, that
+            // revision is gone (older etcd), or gets the hash cached at the compaction, which a
+            // member that started later lacks. Revision 0 is the newest and is always computed.
+            if try await client.status().header.revision == revision {
+                let newest = try await client.hashKV(revision: 0, timeout: .minutes(1))
+                if newest.header.revision == revision { return .init(newest) }
+            }
             return .init(try await client.hashKV(revision: revision, timeout: .minutes(1)))
         } catch {
-            let failure = MemberError(error)
-            // To etcd before 3.6 the revision that was compacted last is gone; 0 is the newest.
-            guard failure.kind == .alreadyDone,
-                let answer = try? await client.hashKV(revision: 0, timeout: .minutes(1)),
-                answer.header.revision == revision
-            else { throw failure }
-            return .init(answer)
+            throw MemberError(error)
         }
     }
 

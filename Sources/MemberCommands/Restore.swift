@@ -34,9 +34,7 @@ struct Restore {
         self.call = call
         let flags = call.flags
         name = flags.value("name")
-        target = call.path(
-            flags.isGiven("data-dir") ? flags.value("data-dir") : "\(name).etcd"
-        )
+        target = call.path(flags.nonEmpty("data-dir") ?? "\(name).etcd")
         do throws(ClusterConfigurationError) {
             cluster = try InitialCluster(
                 parsing: flags.value("initial-cluster"),

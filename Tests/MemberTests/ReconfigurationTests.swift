@@ -111,6 +111,13 @@ import Testing
         #expect(world.violations.isEmpty)
     }
 
+    @Test func `a learner is added while one of four voters is down`() throws {
+        let (world, leader) = try settledWorld(4, seed: 3)
+        world.crash((leader + 1) % 4)
+        let answer = try add("http://n9:2380", isLearner: true, to: world, via: leader)
+        #expect(try answer?.get().all.count == 5)
+    }
+
     @Test func `changes that could cost the quorum are refused`() throws {
         let (world, leader) = try settledWorld(3, seed: 3)
         let down = (leader + 1) % 3

@@ -86,7 +86,11 @@ import Testing
             ),
             (["--auto-compaction-retention=soon"], "error parsing CompactionRetention"),
             (["--auto-compaction-mode=daily"], "unknown auto-compaction-mode \"daily\""),
-            (["--auto-compaction-mode="], "undefined auto-compaction-mode"),
+            (
+                ["--auto-compaction-mode=", "--auto-compaction-retention=1h"],
+                "undefined auto-compaction-mode"
+            ),
+            (["--log-level=loud"], "invalid value \"loud\" for flag -log-level"),
             (
                 ["--corrupt-check-time=1s", "--experimental-corrupt-check-time=2s"],
                 "--corrupt-check-time=1s conflicts with --experimental-corrupt-check-time=2s"

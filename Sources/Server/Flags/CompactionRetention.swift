@@ -9,6 +9,8 @@ package enum CompactionRetention {
         mode: String,
         retention: String
     ) throws(Fatal) -> AutoCompaction.Policy? {
+        // Without a mode, a bare number has no unit, and etcd compacts nothing.
+        if mode.isEmpty, retention.isEmpty || UInt64(retention) != nil { return nil }
         guard ["periodic", "revision"].contains(mode) else {
             let what =
                 mode.isEmpty
@@ -17,7 +19,7 @@ package enum CompactionRetention {
         }
         let isRevision = mode == "revision"
         let amount: Int64
-        if let number = Int64(retention), number >= 0 {
+        if let number = retention.isEmpty ? 0 : Int64(retention), number >= 0 {
             let (product, overflow) = number.multipliedReportingOverflow(
                 by: isRevision ? 1 : 3_600_000_000_000
             )

@@ -40,13 +40,18 @@ package struct FlagParser {
         values[name] != nil
     }
 
+    /// The given value; nil if the flag is absent or empty, both of which select the default.
+    package func nonEmpty(_ name: String) -> String? {
+        values[name].flatMap { $0.isEmpty ? nil : $0 }
+    }
+
     private mutating func readArguments(
         _ arguments: [String],
         _ takesOperands: Bool
     ) throws(Fatal) {
         var rest = arguments[...]
         while let argument = rest.popFirst() {
-            if takesOperands, argument == "--" {
+            if argument == "--", takesOperands || rest.isEmpty {
                 operands += rest
                 return
             }

@@ -258,7 +258,7 @@ package enum FlagTable {
     private static let observing: [Flag] = [
         Flag(
             "log-level",
-            .oneOf(["debug", "info", "warn", "error", "panic", "fatal"]),
+            .text,
             "info",
             "Log level: debug, info, warn, error, panic or fatal."
         ),

@@ -44,7 +44,7 @@ package struct Settings: Sendable {
     package var initialCorruptCheck: Bool
     /// Between two comparisons of the members' data; 0 is never.
     package var corruptCheckNanoseconds: Int64
-    /// Whether checksums at compactions are made and compared.
+    /// Whether checksums at compactions are compared between members.
     package var compactHashCheck: Bool
     package var compactHashCheckNanoseconds: Int64
     package var strictReconfigCheck: Bool
@@ -65,7 +65,7 @@ extension Settings {
     /// Understands the flags; `workingDirectory` completes a relative `--data-dir`.
     package init(_ flags: FlagParser, workingDirectory: String) throws(Fatal) {
         name = flags.value("name")
-        let directory = flags.isGiven("data-dir") ? flags.value("data-dir") : "\(name).etcd"
+        let directory = flags.nonEmpty("data-dir") ?? "\(name).etcd"
         dataDirectory = directory.hasPrefix("/") ? directory : "\(workingDirectory)/\(directory)"
 
         listenClientURLs = try flags.urls("listen-client-urls")
@@ -87,7 +87,8 @@ extension Settings {
         electionMilliseconds = try flags.count("election-timeout")
         let readyTime = try flags.value(ofBothNames: "wait-cluster-ready-timeout")
         readyNanoseconds = FlagValue.nanoseconds(readyTime) ?? 0
-        snapshotCount = UInt64(try flags.count("snapshot-count"))
+        let entries = try flags.count("snapshot-count")
+        snapshotCount = entries == 0 ? 10_000 : UInt64(entries)
         catchUpEntries = UInt64(try flags.count(ofBothNames: "snapshot-catchup-entries"))
         quotaBackendBytes = Int64(flags.value("quota-backend-bytes")) ?? 0
         maxTransactionOperations = try flags.count("max-txn-ops")
@@ -119,11 +120,14 @@ extension Settings {
         leaseCheckpoint = gates.isOn("LeaseCheckpoint")
         leaseCheckpointPersist = gates.isOn("LeaseCheckpointPersist")
 
-        logLevel = LineLogHandler.level(named: flags.value("log-level"))
+        logLevel = try LineLogHandler.level(named: flags.value("log-level"))
         logAsJSON = flags.value("log-format") == "json"
         announced = AnnouncedVersion(level: flags.value("compatibility"))
         warnings = flags.warnings + gates.warnings
         warnings += ports.warnings
+        if flags.value("auto-compaction-mode").isEmpty {
+            warnings.append("auto compaction is off because --auto-compaction-mode is empty")
+        }
         watchProgressNanoseconds = flags.nanoseconds(
             try flags.name(ofBothNames: "watch-progress-notify-interval")
         )
@@ -190,9 +194,6 @@ extension Settings {
                     + "LeaseCheckpoint",
                 "enable both or neither"
             )
-        }
-        if snapshotCount == 0 {
-            throw Self.wrong("--snapshot-count must be >0", "the default is 10000")
         }
         if name.isEmpty {
             throw Self.wrong("--name must not be empty", "specify a member name")

@@ -56,13 +56,19 @@ package struct LineLogHandler: LogHandler {
     }
 
     /// The level of a name of `--log-level`.
-    package static func level(named name: String) -> Logger.Level {
-        switch name {
-        case "debug": .debug
-        case "warn": .warning
-        case "error": .error
-        case "panic", "fatal": .critical
-        default: .info
+    package static func level(named name: String) throws(Fatal) -> Logger.Level {
+        switch name.lowercased() {
+        case "debug": return .debug
+        case "info", "": return .info
+        case "warn": return .warning
+        case "error": return .error
+        case "dpanic", "panic", "fatal": return .critical
+        default:
+            throw Fatal(
+                .configuration,
+                "invalid value \"\(name)\" for flag -log-level",
+                remedy: "expected one of debug, info, warn, error, panic, fatal"
+            )
         }
     }
 

@@ -120,7 +120,7 @@ struct Replica {
         configuration.maxRequestBytes = settings.maxRequestBytes
         configuration.quotaBackendBytes = settings.quotaBackendBytes
         configuration.autoCompaction = settings.autoCompaction
-        configuration.hashesCompactions = settings.compactHashCheck
+        configuration.hashesCompactions = true
         configuration.compactionBatchLimit = settings.compactionBatchLimit
         configuration.strictReconfigCheck = settings.strictReconfigCheck
         configuration.maxLearners = settings.maxLearners

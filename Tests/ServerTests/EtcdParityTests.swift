@@ -1,0 +1,62 @@
+import EtcdClient
+import EtcdProto
+import Logging
+import Member
+import NIOCore
+import Server
+import Testing
+
+/// Empty and unusual flag values that etcd accepts.
+@Suite struct LenientFlagTests {
+    private func settings(_ arguments: String...) throws -> Settings {
+        let flags = try FlagParser(arguments: arguments, environment: [:])
+        return try Settings(flags, workingDirectory: "/work")
+    }
+
+    @Test func `empty and zero values select the default`() throws {
+        #expect(try settings("--data-dir=").dataDirectory == "/work/default.etcd")
+        #expect(try settings("--snapshot-count=0").snapshotCount == 10_000)
+        #expect(try settings("--auto-compaction-retention=").autoCompaction == nil)
+        #expect(try settings("--auto-compaction-mode=").autoCompaction == nil)
+    }
+
+    @Test func `a log level may be in upper case`() throws {
+        #expect(try settings("--log-level=INFO").logLevel == .info)
+        #expect(try settings("--log-level=WARN").logLevel == .warning)
+    }
+
+    @Test func `two dashes may end the flags, but nothing may follow them`() throws {
+        #expect(try settings("--name=a", "--").name == "a")
+        #expect(throws: Fatal.self) { try settings("--", "--name=a") }
+    }
+}
+
+extension RunningMembers {
+    /// Responses that etcd's own end-to-end tests rely on.
+    @Suite(.timeLimit(.minutes(1))) struct EtcdParityTests {
+        @Test func `compacting a revision does not change its hash`() async throws {
+            try await TestCluster.with(size: 1) { cluster in
+                try await cluster.start(0)
+                let client = await cluster.client(0)
+                for number in 0..<4 { _ = try await client.put(PutRequest("k", "\(number)")) }
+                let before = try await client.hashKV(revision: 4)
+                var compaction = CompactionRequest()
+                compaction.revision = 4
+                compaction.physical = true
+                _ = try await client.compact(compaction)
+                let after = try await client.hashKV(revision: 4)
+                #expect(after.hash == before.hash)
+                #expect(after.compactRevision == before.compactRevision)
+            }
+        }
+
+        @Test func `a put that fills most of the quota is counted once`() async throws {
+            try await TestCluster.with(size: 1) { cluster in
+                try await cluster.start(0, extra: ["--quota-backend-bytes=1920204"])
+                let client = await cluster.client(0)
+                _ = try await client.put(PutRequest("k", String(repeating: "v", count: 1_572_814)))
+                #expect(try await client.alarm(AlarmRequest()).alarms.isEmpty)
+            }
+        }
+    }
+}
