@@ -74,6 +74,11 @@ enum CheckCommands {
     private static func logDirectory(_ call: Command.Call) throws(Fatal) -> String {
         let path = call.operand
         do throws(DiskError) {
+            if try !WAL.exists(on: call.disk, directory: path + "/member/wal"),
+                let dedicated = try WALDirectoryRecord.read(in: path + "/member", on: call.disk)
+            {
+                return dedicated
+            }
             for candidate in [path + "/member/wal", path + "/wal", path]
             where try call.disk.status(candidate)?.isDirectory == true {
                 return candidate

@@ -17,6 +17,8 @@ struct Restore {
     private let cluster: InitialCluster
     private let member: MemberInfo
     private let target: String
+    /// Nil if the WAL goes into the data directory.
+    private let walDirectory: String?
     private let rewriting: Startup.Rewriting
     /// Whose form the keyspace is to have.
     private let form: Form
@@ -34,7 +36,8 @@ struct Restore {
         self.call = call
         let flags = call.flags
         name = flags.value("name")
-        target = call.path(flags.nonEmpty("data-dir") ?? "\(name).etcd")
+        target = call.path(flags.nonEmpty("data-dir") ?? flags.value("name") + ".etcd")
+        walDirectory = try WALDirectory.path(flags, data: target, in: call.workingDirectory)
         do throws(ClusterConfigurationError) {
             cluster = try InitialCluster(
                 parsing: flags.value("initial-cluster"),
@@ -98,7 +101,9 @@ struct Restore {
             try call.disk.removeAll(work)
             try call.disk.createDirectory(work + "/member")
         }
-        let summary = try fill(work, from: file)
+        let log = try prepareLog(in: work)
+        defer { log.lock?.release() }
+        let summary = try fill(work, log: log.path, from: file)
         try onDisk { () throws(DiskError) in
             let rows = form == .lmdb ? "/member/store" : "/member/snap"
             for directory in [work + rows, work + "/member", work] {
@@ -108,6 +113,33 @@ struct Restore {
             try call.disk.syncDirectory(parent)
         }
         report(summary, seconds: Double((NIODeadline.now() - began).nanoseconds) / 1e9)
+    }
+
+    /// Where to write the WAL. A dedicated directory is locked, and recorded in the data directory.
+    private func prepareLog(in work: String) throws(Fatal) -> (path: String, lock: (any DiskLock)?)
+    {
+        guard let walDirectory else { return (work + "/member/wal", nil) }
+        // A directory inside the data directory is renamed with it.
+        let data = WALDirectory.normalized(target)
+        let isInside = walDirectory.hasPrefix(data + "/")
+        let path = isInside ? work + String(walDirectory.dropFirst(data.count)) : walDirectory
+        do throws(DiskError) {
+            if try !WAL.exists(on: call.disk, directory: path) {
+                let lock = try WALDirectory.lock(path, on: call.disk)
+                if form == .lmdb {
+                    try WALDirectoryRecord.write(walDirectory, in: work + "/member", on: call.disk)
+                }
+                return (path, lock)
+            }
+            try call.disk.removeAll(work)
+        } catch {
+            throw .disk(error)
+        }
+        throw Fatal(
+            .dataDirectory,
+            "wal-dir \"\(walDirectory)\" already contains a WAL",
+            remedy: "restore into a new directory, or empty this one if a failed restore left it"
+        )
     }
 
     private var parent: String {
@@ -156,6 +188,7 @@ struct Restore {
 
     private func fill(
         _ work: String,
+        log: String,
         from file: any DiskFile
     ) throws(Fatal) -> SnapshotSummary {
         let size = try onDisk { () throws(DiskError) in try file.size() }
@@ -179,7 +212,7 @@ struct Restore {
                 member: member.id,
                 rewriting: rewriting,
                 on: call.disk,
-                log: work + "/member/wal"
+                log: log
             )
         }
         if form == .lmdb {

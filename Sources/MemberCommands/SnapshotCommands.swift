@@ -112,13 +112,7 @@ enum SnapshotCommands {
             Restore.Form.lmdb.rawValue,
             "Data directory format: lmdb for etcd-member, bbolt for upstream etcd."
         ),
-        Flag(
-            "wal-dir",
-            .text,
-            "",
-            "Not supported: the WAL is always in the data directory.",
-            effect: .refused(unless: [], because: "the WAL is always in the data directory")
-        ),
+        Flag("wal-dir", .text, "", "Dedicated directory for the WAL; it must not contain one."),
         Flag(
             "initial-memory-map-size",
             .unsigned,

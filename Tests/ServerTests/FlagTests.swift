@@ -95,7 +95,7 @@ import Testing
                 ["--corrupt-check-time=1s", "--experimental-corrupt-check-time=2s"],
                 "--corrupt-check-time=1s conflicts with --experimental-corrupt-check-time=2s"
             ),
-            (["--config-file=/etc/etcd.yaml"], "configuration files are not read"),
+            (["--config-file=/nowhere/etcd.yaml"], "cannot open /nowhere/etcd.yaml"),
             (["--auth-token=jwt"], "authentication is not implemented yet"),
             (["--feature-gates=Nonsense=true"], "unrecognized feature gate: Nonsense"),
             (["--feature-gates=LeaseCheckpoint"], "missing bool value for LeaseCheckpoint"),

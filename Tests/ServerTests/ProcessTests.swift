@@ -143,6 +143,27 @@ extension RunningMembers {
             #expect(member.output.contains(text), "\(member.output)")
         }
 
+        @Test func `a fatal error is a JSON line like the others`() throws {
+            let member = try start(["--initial-cluster-state=existing"])
+            #expect(member.wait() == ExitCode.bootstrapRefused.rawValue)
+            let last = try #require(member.output.split(separator: "\n").last)
+            #expect(last.hasPrefix(#"{"level":"fatal","ts":"#) && last.contains(#""caller":"#))
+        }
+
+        @Test func `without fsync a killed process still keeps its writes`() async throws {
+            for round in 1...2 {
+                let member = try start(["--unsafe-no-fsync"], log: "log\(round)")
+                #expect(try await member.waits(for: "ready to serve client requests"))
+                #expect(member.output.contains("--unsafe-no-fsync"))
+                let client = client()
+                let put = try await client.put(PutRequest("k", "v"))
+                #expect(put.header.revision == Int64(round + 1))
+                member.signal(SIGKILL)
+                _ = member.wait()
+                await client.close()
+            }
+        }
+
         @Test func `whoever joins asks further when a member does not list it yet`() async throws {
             let lagging = try await ListingPeer()
             let current = try await ListingPeer()

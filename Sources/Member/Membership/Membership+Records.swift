@@ -101,6 +101,17 @@ extension Membership {
         writesForMembers() + [(.meta, MetaKey.confState, confState.json)]
     }
 
+    /// Makes the records of `stored` those of this membership. The downgrade record stays.
+    func writes(replacing stored: Membership) -> [BucketWrite] {
+        var writes: [BucketWrite] = []
+        for member in stored.members { writes.append((.members, Membership.key(member.id), nil)) }
+        for id in stored.removed { writes.append((.membersRemoved, Membership.key(id), nil)) }
+        for id in removed {
+            writes.append((.membersRemoved, Membership.key(id), Membership.removedValue))
+        }
+        return writes + writesForFounding() + writesForClusterVersion()
+    }
+
     /// All of them, also where one has changed: so a record that was wrong when it came with a
     /// snapshot does not stay (see `correctVotes`).
     private func writesForMembers() -> [BucketWrite] {

@@ -61,6 +61,18 @@ extension Membership {
         }
     }
 
+    /// Whether the store has keys (under `/1`), or users or roles (under `/2`), of the v2 API.
+    static func hasUserData(v2Store bytes: [UInt8]) throws(JSONError) -> Bool {
+        guard let root = try JSONValue(parsing: bytes)["Root"] else { return false }
+        if let keys = try root.child("1"), try !keys.children().isEmpty { return true }
+        guard let auth = try root.child("2") else { return false }
+        // The directories of users and roles remain when they are empty.
+        for (_, node) in try auth.children() {
+            if try !node.children().isEmpty { return true }
+        }
+        return false
+    }
+
     private static func id(_ name: String) throws(JSONError) -> MemberID {
         guard let id = MemberID(hex: name) else {
             throw JSONError(offset: 0, reason: "v2 node name is not a member ID")

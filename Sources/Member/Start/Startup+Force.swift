@@ -88,7 +88,7 @@ extension Startup {
 
 extension Membership {
     /// What becomes of it when an entry is applied, as `Member.applyChange` does it.
-    fileprivate mutating func foresee(_ entry: Entry, maxLearners: Int) {
+    mutating func foresee(_ entry: Entry, maxLearners: Int) {
         guard entry.kind == .confChange, let proposed = try? ConfChange(decoding: entry.data),
             let change = try? MembershipChange(proposed),
             problem(with: change, maxLearners: maxLearners) == nil

@@ -44,7 +44,7 @@ extension Startup {
         }
     }
 
-    private static func keyspace(on backend: any Backend) throws(StartError) -> Keyspace {
+    static func keyspace(on backend: any Backend) throws(StartError) -> Keyspace {
         do {
             return try Keyspace(backend: backend)
         } catch {

@@ -1,11 +1,13 @@
+import Member
 package import Storage
 
 /// The files of one member, held by one process at a time.
 ///
 ///     <data-dir>/member/lock        flock: who holds it is the member
-///     <data-dir>/member/wal/        the write-ahead log, etcd's format
+///     <data-dir>/member/wal/        the write-ahead log, etcd's format (or see `WALDirectory`)
 ///     <data-dir>/member/store/      the keyspace, LMDB (`Member.StoreDirectories`)
 ///     <data-dir>/member/snapshot/   files of snapshots on their way; nothing of it is kept
+///     <data-dir>/member.etcd/       etcd's files from before a conversion (`Member.Conversion`)
 ///     <data-dir>/identity.json      name and ids, for people and the operator (see `Identity`)
 ///     <data-dir>/retired            a stamp: never start from here again
 package struct DataDirectory: Sendable {
@@ -13,8 +15,9 @@ package struct DataDirectory: Sendable {
     private let disk: any Disk
     /// Released with the last reference, which is when the process ends.
     private let lock: any DiskLock
+    private var logLock: (any DiskLock)?
 
-    package var log: String { path + "/member/wal" }
+    package let log: String
     /// The directory of all files but the stamps.
     package var member: String { path + "/member" }
     package var snapshots: String { path + "/member/snapshot" }
@@ -31,10 +34,15 @@ package struct DataDirectory: Sendable {
 
     /// Makes what is missing and takes the lock. Refuses what is not this program's to use, before
     /// anything in it is opened.
-    package init(claiming path: String, on disk: any Disk) throws(Fatal) {
+    package init(
+        claiming path: String,
+        walDirectory: String? = nil,
+        on disk: any Disk
+    ) throws(Fatal) {
         try Self.refuseRetired(path, disk)
         try Self.refuseUpstream(path, disk)
-        try self.init(locking: path, on: disk)
+        try self.init(locking: path, log: walDirectory, on: disk)
+        logLock = try WALDirectory(data: path, on: disk).claim(walDirectory)
     }
 
     /// Takes the lock of a copy of somebody's data, to get the keys out of it. No member can start
@@ -47,12 +55,20 @@ package struct DataDirectory: Sendable {
         try Self.refuseUpstream(path, disk)
         do throws(DiskError) {
             guard try WAL.exists(on: disk, directory: path + "/member/wal") else {
-                throw DiskError(.notFound, "read", path + "/member/wal", reason: "no WAL found")
+                // A copy still names the original's --wal-dir, which must not be changed.
+                let elsewhere = try WALDirectoryRecord.read(in: path + "/member", on: disk)
+                let hint = elsewhere.map { "; copy it there from \($0)" } ?? ""
+                throw DiskError(
+                    .notFound,
+                    "read",
+                    path + "/member/wal",
+                    reason: "no WAL found\(hint)"
+                )
             }
         } catch {
             throw .disk(error)
         }
-        try self.init(locking: path, on: disk)
+        try self.init(locking: path, log: nil, on: disk)
         do {
             try stamp.write(toDataDirectory: path, on: disk)
         } catch {
@@ -60,8 +76,9 @@ package struct DataDirectory: Sendable {
         }
     }
 
-    private init(locking path: String, on disk: any Disk) throws(Fatal) {
+    private init(locking path: String, log: String?, on disk: any Disk) throws(Fatal) {
         self.path = path
+        self.log = log ?? path + "/member/wal"
         self.disk = disk
         do throws(DiskError) {
             try disk.createDirectory(path + "/member")
@@ -73,7 +90,7 @@ package struct DataDirectory: Sendable {
         }
     }
 
-    private static func refuseRetired(_ path: String, _ disk: any Disk) throws(Fatal) {
+    static func refuseRetired(_ path: String, _ disk: any Disk) throws(Fatal) {
         let found: RetiredStamp?
         do throws(DiskError) {
             found = try RetiredStamp.read(fromDataDirectory: path, on: disk)
@@ -108,11 +125,10 @@ package struct DataDirectory: Sendable {
         throw Fatal(
             .foreignData,
             """
-            \(path)/member/snap/db is a bbolt database of upstream etcd, which etcd-member cannot \
-            run on
+            \(path)/member/snap/db is a bbolt database of upstream etcd, which has not been \
+            converted
             """,
-            remedy:
-                "run etcd on this directory, or join as a new member with an empty data directory"
+            remedy: "use etcd's tools and `wal raise-commit`, or start etcd-member to convert it"
         )
     }
 
@@ -186,6 +202,7 @@ package struct DataDirectory: Sendable {
 
     /// Lets somebody else have it; for tests, where the process goes on.
     package func release() {
+        logLock?.release()
         lock.release()
     }
 }

@@ -7,10 +7,11 @@ package struct FlagParser {
     /// What is not a flag nor a flag's value, where a command takes such.
     package private(set) var operands: [String] = []
     private let table: [Flag]
+    private var file: ConfigFile?
 
     /// Reads Go's flag syntax: one or two dashes, `-name=value` or `-name value`, a boolean may
     /// stand alone, the last of several wins. Variables fill in what the command line leaves out.
-    /// Behind `--` there are only operands.
+    /// Behind `--` there are only operands. A configuration file replaces flags and variables.
     package init(
         arguments: [String],
         environment: [String: String],
@@ -19,8 +20,22 @@ package struct FlagParser {
     ) throws(Fatal) {
         self.table = table
         try readArguments(arguments, takesOperands)
-        try readVariables(environment)
-        try checkValues()
+        let path = nonEmpty("config-file") ?? environment["ETCD_CONFIG_FILE"] ?? ""
+        if path.isEmpty || isGiven("help") || isGiven("version") {
+            try readVariables(environment)
+        } else {
+            try readFile(path, environment)
+        }
+        do throws(Fatal) {
+            try checkValues()
+        } catch {
+            throw located(error)
+        }
+    }
+
+    /// An error about flags, with the file, line and key if they came from a configuration file.
+    package func located(_ error: Fatal) -> Fatal {
+        file?.located(error) ?? error
     }
 
     /// The value of a flag, its default if it was not given.
@@ -107,6 +122,23 @@ package struct FlagParser {
             }
             values[flag.name] = value
         }
+    }
+
+    private mutating func readFile(_ path: String, _ environment: [String: String]) throws(Fatal) {
+        let read = try ConfigFile(path: path, table: table)
+        var ignored: [String] = []
+        for flag in table where flag.name != "config-file" {
+            if isGiven(flag.name) { ignored.append("--\(flag.name)") }
+            if environment[flag.variable] != nil { ignored.append(flag.variable) }
+        }
+        if !ignored.isEmpty {
+            warnings.append("\(path) takes precedence; ignoring \(ignored.joined(separator: ", "))")
+        }
+        warnings += read.warnings
+        // Unlike the command line, a file may set the listen URLs and advertise the default.
+        values = ["advertise-client-urls": flag(named: "advertise-client-urls")?.fallback ?? ""]
+        for entry in read.entries { values[entry.flag] = entry.value }
+        file = read
     }
 
     private mutating func checkValues() throws(Fatal) {

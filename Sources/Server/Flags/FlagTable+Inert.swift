@@ -30,7 +30,6 @@ extension FlagTable {
             ("proxy-write-timeout", .unsigned, "5000"),
             ("proxy-read-timeout", .unsigned, "0"),
             ("v2-deprecation", .text, "not-yet"),
-            ("log-rotation-config-json", .text, ""),
             ("log-package-levels", .text, ""),
             ("debug", .boolean, "false"),
             ("set-member-localaddr", .boolean, "false"),

@@ -3,22 +3,11 @@ extension FlagTable {
     static let missing: [Flag] =
         tls + discovery
         + [
-            refused("config-file", .text, "", "configuration files are not read; use flags"),
-            refused("wal-dir", .text, "", "the WAL is always in the data directory"),
-            refused("unsafe-no-fsync", .boolean, "false", "etcd-member always calls fsync"),
             refused("auth-token", .text, "simple", "authentication is not implemented yet"),
             refused("enable-v2", .boolean, "false", "the v2 API is not implemented"),
             refused("enable-pprof", .boolean, "false", "there is no Go runtime to profile"),
             refused("proxy", .text, "off", "the v2 proxy is not implemented"),
             refused("gateway", .text, "", "etcd's TCP proxy is not implemented"),
-            refused("enable-log-rotation", .boolean, "false", "logs always go to standard error"),
-            Flag(
-                "log-outputs",
-                .text,
-                "default",
-                "Log destination.",
-                effect: .refused(unless: ["stderr"], because: "logs always go to standard error")
-            ),
             refused("enable-distributed-tracing", .boolean, "false", "tracing is not implemented"),
             refused(
                 "experimental-enable-distributed-tracing",

@@ -4,7 +4,7 @@ import EditDistance
 package enum FlagTable {
     package static let all: [Flag] =
         member + ports + limits + clustering + history + features + observing + clientHTTP
-        + missing + inert
+        + files + missing + inert
 
     /// Finds a flag by its exact name.
     package static func flag(named name: String) -> Flag? {

@@ -53,7 +53,10 @@ package struct Settings: Sendable {
     package var leaseCheckpointPersist: Bool
 
     package var logLevel: Logger.Level
-    package var logAsJSON: Bool
+    package var logOutputs: [LogOutput]
+    /// Absolute; nil if the WAL is in its usual place in the data directory.
+    package var walDirectory: String?
+    package var skipsSyncs: Bool
     package var announced: AnnouncedVersion
     /// Lines to log at start.
     package var warnings: [String]
@@ -65,7 +68,7 @@ extension Settings {
     /// Understands the flags; `workingDirectory` completes a relative `--data-dir`.
     package init(_ flags: FlagParser, workingDirectory: String) throws(Fatal) {
         name = flags.value("name")
-        let directory = flags.nonEmpty("data-dir") ?? "\(name).etcd"
+        let directory = flags.nonEmpty("data-dir") ?? flags.value("name") + ".etcd"
         dataDirectory = directory.hasPrefix("/") ? directory : "\(workingDirectory)/\(directory)"
 
         listenClientURLs = try flags.urls("listen-client-urls")
@@ -121,7 +124,9 @@ extension Settings {
         leaseCheckpointPersist = gates.isOn("LeaseCheckpointPersist")
 
         logLevel = try LineLogHandler.level(named: flags.value("log-level"))
-        logAsJSON = flags.value("log-format") == "json"
+        logOutputs = try LogOutput.list(flags, workingDirectory: workingDirectory)
+        walDirectory = try WALDirectory.path(flags, data: dataDirectory, in: workingDirectory)
+        skipsSyncs = flags.isOn("unsafe-no-fsync")
         announced = AnnouncedVersion(level: flags.value("compatibility"))
         warnings = flags.warnings + gates.warnings
         warnings += ports.warnings

@@ -1,20 +1,19 @@
-import Glibc
 package import Logging
 
-/// Writes each event as one line to standard error with one system call, so that lines of several
-/// threads never mix. JSON lines have the keys of etcd's log (`level`, `ts`, `msg`), then the
-/// metadata sorted by key.
+/// Writes each event as one line, with one system call per destination, so that lines of several
+/// threads never mix. JSON lines have the keys of etcd's log (`level`, `ts`, `caller`, `msg`), then
+/// the metadata sorted by key.
 package struct LineLogHandler: LogHandler {
     package var metadata: Logger.Metadata = [:]
     package var metadataProvider: Logger.MetadataProvider?
     package var logLevel: Logger.Level
     private let asJSON: Bool
-    private let descriptor: Int32
+    private let sink: LogSink
 
-    package init(level: Logger.Level, asJSON: Bool, descriptor: Int32 = 2) {
+    package init(level: Logger.Level, asJSON: Bool, sink: LogSink = LogSink()) {
         logLevel = level
         self.asJSON = asJSON
-        self.descriptor = descriptor
+        self.sink = sink
     }
 
     package subscript(metadataKey key: String) -> Logger.Metadata.Value? {
@@ -25,11 +24,7 @@ package struct LineLogHandler: LogHandler {
     package func log(event: LogEvent) {
         let all = metadata.merging(event.metadata ?? [:]) { _, own in own }
         let time = WallClock.text(milliseconds: WallClock.milliseconds())
-        var line = Self.line(event, all, time: time, asJSON: asJSON)
-        line.withUTF8 { bytes in
-            // A log that cannot be written has nowhere to complain.
-            _ = unsafe write(descriptor, bytes.baseAddress, bytes.count)
-        }
+        sink.write(Self.line(event, all, time: time, asJSON: asJSON), level: event.level)
     }
 
     static func line(
@@ -41,7 +36,8 @@ package struct LineLogHandler: LogHandler {
         let fields = metadata.sorted { $0.key < $1.key }
         var line = ""
         if asJSON {
-            line = "{\"level\":\"\(name(of: event.level))\",\"ts\":\"\(time)\",\"msg\":"
+            line = "{\"level\":\"\(name(of: event.level))\",\"ts\":\"\(time)\",\"caller\":"
+            line += JSONText.string("\(event.file):\(event.line)") + ",\"msg\":"
             line += JSONText.string(event.message.description)
             for (key, value) in fields {
                 line += "," + JSONText.string(key) + ":" + JSONText.string(value.description)

@@ -19,12 +19,12 @@ package enum Launcher {
         commands: [String],
         runCommand: (_ arguments: [String], _ workingDirectory: String) throws(Fatal) -> ExitCode?
     ) -> Never {
-        var settings: Settings
+        let flags: FlagParser
         do throws(Fatal) {
             if let code = try runCommand(arguments, workingDirectory) {
                 exit(code.rawValue)
             }
-            let flags = try FlagParser(arguments: arguments, environment: environment)
+            flags = try FlagParser(arguments: arguments, environment: environment)
             if flags.isGiven("help") {
                 StandardStream.output.write(Usage.help(commands: commands))
                 exit(ExitCode.stopped.rawValue)
@@ -34,20 +34,32 @@ package enum Launcher {
                 StandardStream.output.write(Usage.version(announced))
                 exit(ExitCode.stopped.rawValue)
             }
+        } catch {
+            end(with: error, logger: nil)
+        }
+        var settings: Settings
+        let sink: LogSink
+        let isJSON = flags.value("log-format") == "json"
+        do throws(Fatal) {
             settings = try Settings(flags, workingDirectory: workingDirectory)
             settings.initDaemon = InitDaemon(environment)
+            sink = try LogSink(settings.logOutputs)
         } catch {
-            end(with: error)
+            let logger = Logger(label: "etcd-member") { _ in
+                LineLogHandler(level: .critical, asJSON: isJSON)
+            }
+            end(with: flags.located(error), logger: logger)
         }
         // Each client takes one, and the log needs some.
         _ = clinux_raise_descriptors()
         Signals.block()
-        let (level, isJSON) = (settings.logLevel, settings.logAsJSON)
+        let level = settings.logLevel
         let logger = Logger(label: "etcd-member") { _ in
-            LineLogHandler(level: level, asJSON: isJSON)
+            LineLogHandler(level: level, asJSON: isJSON, sink: sink)
         }
         for warning in settings.warnings { logger.warning("\(warning)") }
-        let starting = Task { [settings] in await start(settings, logger) }
+        if settings.skipsSyncs { skipSyncs(logger) }
+        let starting = Task { [settings] in await start(settings, logger, sink) }
         // Awaited here, because a line that is not written does not ask for what is in it.
         let first = Signals.next()
         logger.info("received signal; shutting down", metadata: ["signal": "\(first)"])
@@ -66,7 +78,27 @@ package enum Launcher {
         exit(ExitCode.stopped.rawValue)
     }
 
-    private static func start(_ settings: Settings, _ logger: Logger) async -> MemberServer {
+    private static func skipSyncs(_ logger: Logger) {
+        let result = clinux_skip_syncs()
+        if result == 0 {
+            logger.warning("fsync is disabled by --unsafe-no-fsync; a power loss will lose data")
+        } else {
+            logger.warning(
+                "cannot apply --unsafe-no-fsync without seccomp; fsync stays enabled",
+                metadata: ["errno": "\(-result)"]
+            )
+        }
+    }
+
+    private static func start(
+        _ settings: Settings,
+        _ logger: Logger,
+        _ sink: LogSink
+    ) async -> MemberServer {
+        @Sendable func fail(_ fatal: Fatal) -> Never {
+            if sink.writesOnlyFiles { StandardStream.error.write("etcd-member: \(fatal)\n") }
+            end(with: fatal, logger: logger)
+        }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         do throws(Fatal) {
             let server = try await MemberServer.start(
@@ -74,7 +106,7 @@ package enum Launcher {
                 eventLoop: group.next(),
                 logger: logger,
                 // Nothing may go on after this: what is in memory may not be what is on disk.
-                onFatal: { fatal in end(with: fatal) }
+                onFatal: { fatal in fail(fatal) }
             )
             logger.info(
                 "listening",
@@ -90,7 +122,7 @@ package enum Launcher {
             )
             return server
         } catch {
-            end(with: error)
+            fail(error)
         }
     }
 
@@ -98,9 +130,14 @@ package enum Launcher {
         urls.map(\.description).joined(separator: ",")
     }
 
-    /// Says why, in one line, and ends with the code.
-    private static func end(with fatal: Fatal) -> Never {
-        StandardStream.error.write("etcd-member: \(fatal)\n")
+    /// Reports the error in one line and exits with its code. Offline commands and flag syntax
+    /// errors have no logger, and print plain text.
+    private static func end(with fatal: Fatal, logger: Logger?) -> Never {
+        if let logger {
+            logger.critical("\(fatal.description)")
+        } else {
+            StandardStream.error.write("etcd-member: \(fatal)\n")
+        }
         exit(fatal.code.rawValue)
     }
 }

@@ -33,10 +33,11 @@ package final class MemberServer: Sendable {
         logger: Logger,
         onFatal: @escaping @Sendable (Fatal) -> Void
     ) async throws(Fatal) -> MemberServer {
-        let path = settings.dataDirectory
+        let (path, wal) = (settings.dataDirectory, settings.walDirectory)
+        try DataDirectory.convert(settings, on: disk, logger: logger)
         var claimed: DataDirectory?
         if try DataDirectory.exists(path, on: disk) {
-            claimed = try DataDirectory(claiming: path, on: disk)
+            claimed = try DataDirectory(claiming: path, walDirectory: wal, on: disk)
         }
         let gate = NIOLoopBoundBox.makeBoxSendingValue(Gate(), eventLoop: eventLoop)
         let security = try PortSecurity(settings, disk: disk, logger: logger)
@@ -47,7 +48,7 @@ package final class MemberServer: Sendable {
             if let claimed {
                 directory = claimed
             } else {
-                directory = try DataDirectory(claiming: path, on: disk)
+                directory = try DataDirectory(claiming: path, walDirectory: wal, on: disk)
             }
             let start = try await firstStart(
                 settings,

@@ -30,6 +30,12 @@ extension Disk {
         try syncDirectory(Path.parent(of: path))
     }
 
+    /// Whether both paths lead to one existing file or directory.
+    package func isSame(_ first: String, _ second: String) throws(DiskError) -> Bool {
+        guard let one = try status(first), let other = try status(second) else { return false }
+        return one.device == other.device && one.inode == other.inode
+    }
+
     /// Removes what is at the path and, for a directory, everything below it; absent is fine. Of a
     /// symbolic link only the link goes: what it leads to may be anybody's.
     /// Not durable before the directory above is synced.

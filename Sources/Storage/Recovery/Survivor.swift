@@ -105,13 +105,14 @@ extension Survivor {
         )
     }
 
-    /// A real etcd makes `snap` at its first start; this program never does.
+    /// A real etcd makes the directory `snap` at its first start; a conversion leaves a file.
     private static func engine(
         _ member: String,
         on disk: any Disk
     ) throws(WALError) -> Engine {
         do {
-            return try disk.status(Path.join(member, "snap")) == nil ? .embedded : .etcd
+            let snap = try disk.status(Path.join(member, "snap"))
+            return snap?.isDirectory == true ? .etcd : .embedded
         } catch {
             throw .disk(error)
         }

@@ -3,7 +3,8 @@ import Raft
 
 extension WAL {
     /// Makes a log. After a crash it is there whole or not at all: the first segment is written in
-    /// `<directory>.tmp`, which then gets its name.
+    /// `<directory>.tmp`, which then gets its name. A directory that holds other files cannot be
+    /// replaced, so there the segment is written in a subdirectory and then moved up.
     ///
     /// Only a small part of the segment is zeroed (see `append`), so that a new member starts in
     /// milliseconds and an idle one stays small.
@@ -23,7 +24,11 @@ extension WAL {
                     reason: "WAL segments already exist"
                 )
             }
-            let temporary = directory + ".tmp"
+            var isOccupied = false
+            if try disk.status(directory)?.isDirectory == true {
+                isOccupied = try !disk.list(directory).isEmpty
+            }
+            let temporary = isOccupied ? Path.join(directory, "new.tmp") : directory + ".tmp"
             try disk.removeAll(temporary)
             try disk.createDirectory(temporary)
             let name = SegmentName(sequence: 0, firstIndex: .zero)
@@ -39,8 +44,15 @@ extension WAL {
             try file.sync()
             file.close()
             try disk.syncDirectory(temporary)
-            try disk.rename(temporary, to: directory)
-            try disk.syncDirectory(Path.parent(of: directory))
+            if isOccupied {
+                let segment = Path.join(directory, name.description)
+                try disk.rename(Path.join(temporary, name.description), to: segment)
+                try disk.syncDirectory(directory)
+                try disk.remove(temporary)
+            } else {
+                try disk.rename(temporary, to: directory)
+                try disk.syncDirectory(Path.parent(of: directory))
+            }
             return WAL(
                 disk: disk,
                 directory: directory,

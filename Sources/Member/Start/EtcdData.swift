@@ -1,0 +1,186 @@
+import Checksum
+import EtcdProto
+import Hex
+import Keyspace
+import ProtobufWire
+import Raft
+import Storage
+
+/// The state that a stopped etcd would restart with, read without changing its files.
+///
+/// etcd 3.4 and 3.5 take their membership from the v2 store in the newest `.snap` file and from the
+/// WAL after it. The database's own member records can be missing, stale or ahead of its consistent
+/// index, so they are not used.
+struct EtcdData {
+    let log: WAL.Contents
+    /// The path of the bbolt file that matches the WAL.
+    let database: String
+    /// The bytes of that file that are in use.
+    let databaseSize: Int64
+    /// The database's consistent index, and the term of that entry.
+    let applied: LogIndex
+    let term: Term
+    /// As of `applied`.
+    let membership: Membership
+
+    init(
+        snap: String,
+        wal: String,
+        maxLearners: Int,
+        on disk: any Disk
+    ) throws(ConversionError) {
+        let contents: WAL.Contents
+        do throws(WALError) {
+            contents = try WAL.read(on: disk, directory: wal)
+        } catch {
+            if case .absent = error { throw .noLog(directory: wal) }
+            throw .start(.log(error))
+        }
+        let marker = contents.marker
+        var found = try Database(snap + "/db", on: disk)
+        if found.applied < marker.index {
+            // etcd died after logging a snapshot from the leader, before renaming its database.
+            let received = "\(snap)/\(paddedHexadecimal(marker.index.rawValue)).snap.db"
+            guard try disk.has(received) else {
+                throw .start(.logTooNew(marker: marker.index, applied: found.applied))
+            }
+            found = try Database(received, on: disk)
+        }
+        let index = found.applied
+        guard index <= contents.lastIndex else {
+            throw .start(.logTooShort(last: contents.lastIndex, applied: index))
+        }
+        let loggedTerm = contents.entries.first { $0.index == index }?.term ?? marker.term
+        // etcd can apply an entry before logging it, while the WAL has an older one at that index.
+        if index > contents.hardState.commit, found.term > loggedTerm {
+            throw .start(.logTooShort(last: contents.hardState.commit, applied: index))
+        }
+        var members = try Self.membership(at: marker, in: snap, on: disk)
+        for entry in contents.entries {
+            if entry.kind == .normal {
+                let command = EntryCommand(decoding: entry.data)
+                if case .unknown = command { throw .v2Data(path: wal) }
+                if entry.index <= index { members.replay(command) }
+            } else if entry.index <= index {
+                members.foresee(entry, maxLearners: maxLearners)
+            }
+        }
+        log = contents
+        database = found.path
+        databaseSize = found.size
+        applied = index
+        term = loggedTerm
+        membership = members
+    }
+
+    private static func membership(
+        at marker: WAL.Marker,
+        in snap: String,
+        on disk: any Disk
+    ) throws(ConversionError) -> Membership {
+        guard marker.index > .zero else { return Membership() }
+        let term = paddedHexadecimal(marker.term.rawValue)
+        let path = "\(snap)/\(term)-\(paddedHexadecimal(marker.index.rawValue)).snap"
+        guard try disk.has(path) else { throw .badSnapFile(path: path, reason: "it is missing") }
+        let bytes = try converting { () throws(DiskError) in try disk.read(path, maxSize: 1 << 30) }
+        guard let snapshot = snapshot(in: bytes) else {
+            throw .badSnapFile(path: path, reason: "its checksum or encoding is wrong")
+        }
+        let members: Membership
+        let hasV2Data: Bool
+        do throws(JSONError) {
+            members = try Membership(v2Store: snapshot.data)
+            hasV2Data = try Membership.hasUserData(v2Store: snapshot.data)
+        } catch {
+            throw .badSnapFile(path: path, reason: error.description)
+        }
+        if hasV2Data { throw .v2Data(path: path) }
+        guard Set(members.confState.voters) == Set(snapshot.confState.voters) else {
+            throw .badSnapFile(path: path, reason: "its member list differs from Raft's voters")
+        }
+        return members
+    }
+
+    /// Decodes `snappb.Snapshot`: 1 the checksum of the data, 2 the data, a `raftpb.Snapshot`.
+    private static func snapshot(in bytes: [UInt8]) -> Snapshot? {
+        var expected: UInt64 = 0
+        var data: [UInt8] = []
+        var scanner = FieldScanner(bytes.span, 0..<bytes.count)
+        while !scanner.isAtEnd {
+            guard let field = scanner.next(bytes.span) else { return nil }
+            switch (field.number, field.value) {
+            case (1, .varint(let value)): expected = value
+            case (2, .bytes(let range)): data = Array(bytes[range])
+            default: break
+            }
+        }
+        var checksum = CRC32C()
+        checksum.update(data)
+        guard !data.isEmpty, UInt64(checksum.value) == expected else { return nil }
+        return try? Snapshot(decoding: data)
+    }
+}
+
+/// What the `meta` bucket of a bbolt file says about it.
+private struct Database {
+    let path: String
+    let size: Int64
+    let applied: LogIndex
+    /// Zero before etcd 3.5.
+    let term: Term
+
+    init(_ path: String, on disk: any Disk) throws(ConversionError) {
+        let file = try converting { () throws(DiskError) in try disk.open(path, .read) }
+        defer { file.close() }
+        var meta = SnapshotMeta()
+        let used: Int64
+        do throws(BoltError) {
+            let reader = try BoltReader(file)
+            used = reader.size
+            try reader.forEachRow(of: Bucket.meta.rawValue) { key, value in
+                meta.add([UInt8](copying: key), [UInt8](copying: value))
+            }
+        } catch {
+            throw .snapshot(.file(error))
+        }
+        let summary: SnapshotSummary
+        do throws(SnapshotError) {
+            summary = try meta.summary(
+                size: used,
+                lastRow: nil,
+                versionCount: 0,
+                ignoredBuckets: []
+            )
+        } catch {
+            throw .snapshot(error)
+        }
+        self.path = path
+        size = used
+        applied = summary.consistentIndex
+        term = summary.term
+    }
+}
+
+extension Membership {
+    /// Takes over the member attributes or the cluster version that a command sets.
+    fileprivate mutating func replay(_ command: EntryCommand) {
+        switch command {
+        case .setAttributes(let attributes, let member, _):
+            _ = setAttributes(attributes, of: member)
+        case .setClusterVersion(let version, _):
+            setClusterVersion(version)
+        case .request(let request) where request.hasClusterMemberAttrSet:
+            let change = request.clusterMemberAttrSet
+            let attributes = MemberAttributes(
+                name: change.memberAttributes.name,
+                clientURLs: change.memberAttributes.clientUrls
+            )
+            _ = setAttributes(attributes, of: MemberID(rawValue: change.memberID))
+        case .request(let request) where request.hasClusterVersionSet:
+            if let version = ServerVersion(request.clusterVersionSet.ver) {
+                setClusterVersion(version)
+            }
+        default: break
+        }
+    }
+}

@@ -1,0 +1,82 @@
+import Logging
+import Server
+import Storage
+import Testing
+
+/// `--log-outputs` and log rotation.
+@Suite struct LogOutputTests {
+    private let directory: TemporaryDirectory
+    private let disk = FileDisk()
+
+    init() throws {
+        directory = try TemporaryDirectory()
+    }
+
+    private func outputs(_ arguments: [String]) throws -> [LogOutput] {
+        let flags = try FlagParser(arguments: arguments, environment: [:])
+        return try Settings(flags, workingDirectory: directory.path).logOutputs
+    }
+
+    private func logger(_ outputs: [LogOutput]) throws -> Logger {
+        let sink = try LogSink(outputs)
+        return Logger(label: "test") { _ in LineLogHandler(level: .info, asJSON: true, sink: sink) }
+    }
+
+    private func text(of name: String) throws -> String {
+        String(decoding: try disk.read("\(directory.path)/\(name)"), as: UTF8.self)
+    }
+
+    @Test func `every file gets each line, appended, with its caller`() throws {
+        let files = try outputs(["--log-outputs=a.log,b.log"])
+        try logger(files).info("first")
+        try logger(files).info("second")
+        let lines = try text(of: "a.log").split(separator: "\n")
+        #expect(lines.count == 2)
+        #expect(lines.allSatisfy { $0.contains(#""caller":"ServerTests/LogOutputTests.swift:"#) })
+        #expect(try text(of: "a.log") == text(of: "b.log"))
+    }
+
+    @Test(arguments: [
+        ["--log-outputs=default,stdout"], ["--log-outputs=systemd/journal,a.log"],
+        ["--enable-log-rotation"], ["--enable-log-rotation", "--log-outputs=a.log,b.log"],
+        ["--enable-log-rotation", "--log-outputs=a.log", "--log-rotation-config-json={"],
+        ["--log-outputs=missing/a.log"],
+    ])
+    func `unusable destinations are configuration errors`(arguments: [String]) {
+        let error = #expect(throws: Fatal.self) { try logger(outputs(arguments)) }
+        #expect(error?.code == .configuration)
+    }
+
+    @Test func `a full file is rotated and surplus backups are deleted`() throws {
+        let arguments = [
+            "--log-outputs=etcd.log", "--enable-log-rotation",
+            #"--log-rotation-config-json={"maxsize":1,"maxbackups":2,"compress":false}"#,
+        ]
+        let log = try logger(outputs(arguments))
+        let padding = String(repeating: "x", count: 600_000)
+        for number in 0..<4 { log.info("line \(number) \(padding)") }
+        let names = try disk.list(directory.path)
+        try #require(names.count == 3 && names.last == "etcd.log")
+        for (offset, name) in names.enumerated() {
+            let start = try text(of: name).prefix(200)
+            #expect(start.contains("line \(offset + 1) "))
+        }
+    }
+
+    @Test func `only backups of this file expire by age`() throws {
+        let rotation = try LogRotation(json: #"{"maxage": 2}"#)
+        let old = "etcd-1970-01-07T23-59-59.999.log"
+        let names = [old, "etcd-1970-01-09T00-00-00.000.log", "etcd-0.log", "etcd.log"]
+        let now: Int64 = 9 * 86_400_000
+        #expect(rotation.expired(among: names, of: "/log/etcd.log", milliseconds: now) == [old])
+    }
+
+    @Test func `the journal gets the line with its priority`() throws {
+        let path = directory.path + "/journal"
+        let socket = try DatagramSocket(at: path)
+        try logger([.journal(socket: path)]).warning("slow")
+        let entry = try #require(socket.next())
+        #expect(entry.hasPrefix("PRIORITY=4\nSYSLOG_IDENTIFIER=etcd-member\nMESSAGE\n"))
+        #expect(entry.hasSuffix("\"msg\":\"slow\"}\n"))
+    }
+}
