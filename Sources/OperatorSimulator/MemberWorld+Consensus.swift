@@ -90,12 +90,6 @@ extension MemberWorld {
     /// It has a process, whatever that does.
     func runs(_ id: UInt64) -> Bool { processes.contains { $0.replica?.id == id } }
 
-    /// The members as the one knows them that has come furthest.
-    var newestRoster: Roster? {
-        processes.compactMap(\.replica).filter(checker.isOfNewest)
-            .max { $0.commit < $1.commit }?.roster
-    }
-
     // MARK: - Writing
 
     /// What cannot be written ends the process.
