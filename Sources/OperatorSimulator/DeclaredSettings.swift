@@ -20,6 +20,13 @@ struct DeclaredSettings: Hashable {
     var disks: [String] = []
     /// The first of the ports that members listen on; 0: whatever the operator chooses.
     var port = 0
+    var tls = TLS.off
+
+    enum TLS: String, CaseIterable {
+        case off = "{}"
+        case on = "{ mode: Auto }"
+        case withPlaintext = "{ mode: Auto, client: { allowPlaintext: true } }"
+    }
 
     /// The engine that no cluster may have: it is not of the version that the spec says.
     static let refused = "etcd-3.7"
@@ -55,6 +62,7 @@ struct DeclaredSettings: Hashable {
         """
           restartedAt: "\(restarts)"
           engine: \(engine)
+          tls: \(tls.rawValue)
           network: { basePort: \(port) }
           storage: { paths: [\(disks.joined(separator: ", "))] }
           settings:
@@ -74,7 +82,13 @@ struct DeclaredSettings: Hashable {
 
     /// A process was started with this.
     func isIn(_ flags: [String: String]) -> Bool {
-        flags["snapshot-count"] == "\(snapshotCount)" && flags["heartbeat-interval"] == "\(beat)"
+        let client = flags["listen-client-urls"] ?? ""
+        let peer = flags["listen-peer-urls"] ?? ""
+        guard client.contains("https:") == (tls != .off), client.contains("http:") == (tls != .on),
+            peer.hasPrefix("https:") == (tls != .off)
+        else { return false }
+        return flags["snapshot-count"] == "\(snapshotCount)"
+            && flags["heartbeat-interval"] == "\(beat)"
             && flags["election-timeout"] == "\(timeout)"
             && (flags[Self.nonsense] != nil) == isNonsense
             && (flags["compatibility"] == nil) == isEtcd

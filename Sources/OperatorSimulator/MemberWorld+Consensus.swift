@@ -44,8 +44,8 @@ extension MemberWorld {
     func partner(_ member: Roster.Member, of other: Replica) -> Replica? {
         guard let process = process(of: other), !process.isStopped else { return nil }
         let found = processes.first { $0.peerURL == member.url && $0.active != nil }
-        guard let replica = found?.active, replica.clusterID == other.clusterID,
-            areConnected(other.data, replica.data)
+        guard let found, let replica = found.active, replica.clusterID == other.clusterID,
+            areConnected(other.data, replica.data), process.canConnect(with: found)
         else { return nil }
         return replica.id == member.id ? replica : nil
     }

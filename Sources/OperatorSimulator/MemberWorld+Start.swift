@@ -51,9 +51,10 @@ extension MemberWorld {
             return true
         }
         let others = cluster.map(\.url).filter { $0 != process.peerURL }
-        let peer = processes.first { other in
+        let peer = processes.first { (other: SimulatedProcess) -> Bool in
             // Without a leader its peers may wait for just this one.
             others.contains(other.peerURL) && areConnected(process.data, other.data)
+                && process.canConnect(with: other)
                 && (other.active?.leader ?? 0 != 0 || process.parent < 0 && other.active != nil)
         }
         guard let peer = peer?.active else {

@@ -46,6 +46,7 @@ final class OperatorMischief {
         world.hiddenFolder = nil
         world.unreadableFolder = nil
         world.isFull = false
+        world.lacksCertificates = false
         world.deaf = []
         world.cutOff = []
         world.lies = []
@@ -175,6 +176,7 @@ final class OperatorMischief {
         case .settings:
             settings.change(&generator)
             declare()
+        case .tls: return changeTLS(&generator)
         case .order:
             isDown.toggle()
             world.order(isDown ? .down : .up)
@@ -422,6 +424,20 @@ final class OperatorMischief {
             declare()
         }
         return true
+    }
+
+    private func changeTLS(_ generator: inout Generator) -> Bool {
+        let world = world
+        switch generator.below(6) {
+        case 0: return !settings.isNonsense && world.rotateCAs()
+        case 1:
+            world.lacksCertificates = true
+            return forWhile(1...200, &generator) { world.lacksCertificates = false }
+        default:
+            settings.tls = generator.pick(DeclaredSettings.TLS.allCases)
+            declare()
+            return true
+        }
     }
 
     private func declare() {

@@ -4,6 +4,12 @@ import Storage
 import StorageDoubles
 
 extension OperatorWorld: MemberWorld {
+    /// The member list of the replica with the highest commit index.
+    var newestRoster: Roster? {
+        processes.compactMap(\.replica).filter(checker.isOfNewest)
+            .max { $0.commit < $1.commit }?.roster
+    }
+
     var lag: Double { options.lag }
 
     func areConnected(_ data: String, _ other: String) -> Bool {

@@ -12,7 +12,7 @@ extension OperatorWorld {
     }
 
     func listener(_ clientURL: String) -> SimulatedProcess? {
-        processes.first { $0.clientURL == clientURL }
+        processes.first { $0.clientURLs.contains(clientURL) }
     }
 
     func isDeaf(_ data: String) -> Bool { deaf.contains(data) }

@@ -33,6 +33,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var hiddenFolder: String?
     var unreadableFolder: String?
     var isFull = false
+    var lacksCertificates = false
+    var caRotations = 0
     /// Data directories of members that the operator cannot reach.
     var deaf: Set<String> = []
     /// And of those that the others cannot reach.
@@ -210,6 +212,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             ports: ports,
             adoptionBlocker: { _ in nil },
             backupWork: SimulatedBackups(world: self, cluster: cluster),
+            certificates: SimulatedCertificates(self),
             planner: { [unowned self] seen in decide(seen) },
             clocks: clocks,
             newUID: { [unowned self] in

@@ -13,7 +13,8 @@ package final class SimulatedProcess {
     /// The flags, by name.
     package let flags: [String: String]
     package let name: String
-    package let clientURL: String
+    /// One for each scheme that it serves.
+    package let clientURLs: [String]
     let peerURL: String
     /// In microseconds.
     package let since: Int
@@ -52,9 +53,12 @@ package final class SimulatedProcess {
         self.flags = flags
         name = flags["name"] ?? ""
         // In a Pod, a member listens on the wildcard address.
-        clientURL = flags["advertise-client-urls"] ?? flags["listen-client-urls"] ?? ""
+        let urls = flags["advertise-client-urls"] ?? flags["listen-client-urls"] ?? ""
+        clientURLs = urls.split(separator: ",").map { String($0) }
         peerURL = flags["initial-advertise-peer-urls"] ?? flags["listen-peer-urls"] ?? ""
     }
+
+    package var clientURL: String { clientURLs.first ?? "" }
 
     /// Milliseconds.
     var beat: Int { flags["heartbeat-interval"].flatMap { Int($0) } ?? 0 }

@@ -94,7 +94,7 @@ extension Options {
         faults = FaultRates()
         for fault in Fault.ofOperators {
             // What these leave behind keeps others from happening.
-            let isRare = [.outsideAddition, .corruptAlarm, .lostStamp].contains(fault)
+            let isRare = [.outsideAddition, .corruptAlarm, .lostStamp, .tls].contains(fault)
             let isOn = generator.chance(isRare ? 0.15 : 0.35)
             let interval = generator.pick([20_000, 90_000, 400_000])
             if isOn { faults[fault] = interval }

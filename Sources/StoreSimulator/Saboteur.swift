@@ -66,7 +66,7 @@ final class Saboteur {
             .memberKill, .memberStop, .wipe, .damage, .rot, .lostMount, .unreadable, .fullVolume,
             .operatorCutOff, .memberCutOff, .wrongHealth, .lostAnswer, .slowAnswer, .clockJump,
             .ghost, .strangerPort, .outsideRemoval, .edit, .order, .fullStore, .swap, .deletion,
-            .settings, .restore, .outsideAddition, .corruptAlarm, .lostStamp, .lostDatabase:
+            .settings, .restore, .outsideAddition, .corruptAlarm, .lostStamp, .lostDatabase, .tls:
             // `OperatorMischief` does these.
             false
         case .powerLossInSync, .failedSync, .fullDisk, .failedCommit, .bitRot, .transfer,

@@ -25,6 +25,7 @@ package struct LocalWorker: Sendable {
         adoptionBlocker: @escaping @Sendable (String) -> String? = Overseer.objection,
         ballast: Ballast? = nil,
         backupWork: (any BackupWork)? = nil,
+        certificates: (any Certificates)? = nil,
         fleet: Fleet = Fleet(),
         planner: @escaping @Sendable (Observation) -> Plan = Planning.plan,
         clocks: Clocks = .machine,
@@ -58,7 +59,7 @@ package struct LocalWorker: Sendable {
             volumes: volumes,
             members: members,
             programs: programs,
-            certificates: CertificateManager(store: pki, delivery: pki),
+            certificates: certificates ?? CertificateManager(store: pki, delivery: pki),
             clocks: clocks,
             newUID: newUID,
             logger: logger

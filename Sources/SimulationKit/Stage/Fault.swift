@@ -106,6 +106,8 @@ package enum Fault: String, CaseIterable, Sendable {
     case lostStamp
     /// The database of a running member is deleted.
     case lostDatabase
+    /// TLS is turned on or off, the CAs change, or the certificates are unusable for a while.
+    case tls
 
     /// Those of the worlds of members.
     package static let ofMembers = allCases.filter { !$0.isOfOperators }
@@ -121,7 +123,7 @@ package enum Fault: String, CaseIterable, Sendable {
             .memberKill, .memberStop, .wipe, .damage, .rot, .lostMount, .unreadable, .fullVolume,
             .operatorCutOff, .memberCutOff, .wrongHealth, .lostAnswer, .slowAnswer, .clockJump,
             .ghost, .strangerPort, .outsideRemoval, .edit, .order, .fullStore, .swap, .deletion,
-            .settings, .restore, .outsideAddition, .corruptAlarm, .lostStamp, .lostDatabase:
+            .settings, .restore, .outsideAddition, .corruptAlarm, .lostStamp, .lostDatabase, .tls:
             true
         }
     }

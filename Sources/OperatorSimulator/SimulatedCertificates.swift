@@ -1,0 +1,52 @@
+import ClusterAPI
+import Controller
+import Planning
+
+/// Stands in for the issuer, whose keys are random. The world decides the CAs and whether the
+/// certificates are usable.
+final class SimulatedCertificates: Certificates, @unchecked Sendable {  // because it has one thread
+    private unowned let world: OperatorWorld
+
+    init(_ world: OperatorWorld) {
+        self.world = world
+    }
+
+    func reconcile(_ record: ClusterRecord, at now: Timestamp) async -> CertificateObservation? {
+        guard record.usesTLS else { return nil }
+        if world.lacksCertificates { return CertificateObservation(problem: Self.problem) }
+        return CertificateObservation(trustHash: "ca-\(world.caRotations)")
+    }
+
+    func provide(
+        for member: ClusterRecord.Member,
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> String? {
+        world.lacksCertificates ? Self.problem : nil
+    }
+
+    private static let problem = "the certificates cannot be read"
+}
+
+extension OperatorWorld {
+    /// Changes the trusted CAs, unless that would rightly retry a configuration that cannot start.
+    func rotateCAs() -> Bool {
+        guard let record, record.usesTLS, record.accepted.spec.settings.extraArgs.isEmpty else {
+            return false
+        }
+        caRotations += 1
+        run?.ring()
+        return true
+    }
+}
+
+extension SimulatedProcess {
+    /// A member that a user adds by hand is assumed to have them.
+    private var hasCertificates: Bool { flags["peer-client-cert-auth"] != nil || name == "visitor" }
+
+    /// Peers dial each other, and an https peer URL takes certificates.
+    func canConnect(with peer: SimulatedProcess) -> Bool {
+        let isSecure = peerURL.hasPrefix("https:") || peer.peerURL.hasPrefix("https:")
+        return !isSecure || hasCertificates && peer.hasCertificates
+    }
+}
