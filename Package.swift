@@ -54,7 +54,7 @@ let package = Package(
         .target(name: "CBcrypt", linkerSettings: [.linkedLibrary("crypt")]),
         .target(name: "CTLS", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
         .target(name: "PKI", dependencies: ["CTLS"]),
-        .target(name: "TLS"),
+        .target(name: "TLS", dependencies: ["CTLS", nioCore]),
         .target(name: "MutualTLS", dependencies: ["CTLS"]),
         .systemLibrary(
             name: "CLibCurl",
@@ -70,7 +70,7 @@ let package = Package(
             pkgConfig: "libnghttp2",
             providers: [.apt(["libnghttp2-dev"])]
         ),
-        .target(name: "GRPC", dependencies: ["CNGHTTP2", nioCore, nioPosix]),
+        .target(name: "GRPC", dependencies: ["CNGHTTP2", "CZlib", "TLS", nioCore, nioPosix]),
         .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
         .target(
             name: "Keyspace",
@@ -85,17 +85,20 @@ let package = Package(
         .target(
             name: "Member",
             dependencies: [
-                "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", "ProtobufWire", protobuf,
-                logging, crypto,
+                "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", "ProtobufWire", "Hex",
+                protobuf, logging, crypto,
             ]
         ),
         .target(
             name: "EtcdClient",
-            dependencies: ["GRPC", "EtcdProto", protobuf, nioCore]
+            dependencies: ["GRPC", "EtcdProto", "TLS", protobuf, nioCore]
         ),
         .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
         .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
-        .target(name: "Credentials"),
+        .target(
+            name: "Credentials",
+            dependencies: ["ClusterAPI", "Controller", "Hex", "PKI", "Planning", crypto]
+        ),
         .target(
             name: "Backup",
             dependencies: [
@@ -109,8 +112,8 @@ let package = Package(
             name: "Server",
             dependencies: [
                 "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
-                "ProtobufWire", "EditDistance", protobuf, nioCore, nioPosix, nioHTTP1, logging,
-                crypto,
+                "ProtobufWire", "EditDistance", "CBcrypt", "PKI", "TLS", "YAML", protobuf, nioCore,
+                nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
         .target(
@@ -123,14 +126,16 @@ let package = Package(
         .target(
             name: "MemberClient",
             dependencies: [
-                "Controller", "Planning", "EtcdClient", "EtcdProto", "GRPC", nioCore, nioPosix,
+                "Controller", "Planning", "EtcdClient", "EtcdProto", "GRPC", "TLS", nioCore,
+                nioPosix,
             ]
         ),
         .target(
             name: "Machine",
             dependencies: [
                 "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient", "Storage",
-                "Backup", "Checksum", "CLinux", "Hex", nioCore, nioPosix, crypto,
+                "Backup", "Checksum", "CLinux", "Hex", "Credentials", "PKI", "TLS", nioCore,
+                nioPosix, crypto,
             ]
         ),
         .target(
@@ -145,8 +150,8 @@ let package = Package(
             name: "Operator",
             dependencies: [
                 "Planning", "ClusterAPI", "YAML", "EtcdClient", "Storage", "CLinux", "Checksum",
-                "BackupJobs", "Controller", "Machine", "MemberClient", nioCore, nioPosix, nioHTTP1,
-                logging,
+                "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", nioCore,
+                nioPosix, nioHTTP1, logging,
             ]
         ),
         .target(
@@ -196,7 +201,7 @@ let package = Package(
             dependencies: [
                 "Operator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning", "YAML",
                 "Storage", "Backup", "Agent", "KubernetesAPI", "KubernetesRuntime", "MutualTLS",
-                arguments, logging,
+                "Credentials", arguments, logging,
             ]
         ),
         .executableTarget(
@@ -225,8 +230,8 @@ let package = Package(
         .testTarget(
             name: "GRPCTests",
             dependencies: [
-                "GRPC", "EtcdClient", "CNGHTTP2", "TestKit", "EtcdProto", nioCore, nioPosix,
-                protobuf,
+                "GRPC", "EtcdClient", "CNGHTTP2", "TestKit", "EtcdProto", "PKI", "TLS", nioCore,
+                nioPosix, protobuf,
             ]
         ),
         .testTarget(
@@ -264,7 +269,8 @@ let package = Package(
             dependencies: [
                 "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
                 "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", "StorageDoubles",
-                "KeyspaceDoubles", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "KeyspaceDoubles", "PKI", "TLS", protobuf, nioCore, nioPosix, nioHTTP1, logging,
+                crypto,
             ]
         ),
         .testTarget(
@@ -272,8 +278,8 @@ let package = Package(
             dependencies: [
                 "Operator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft", "GRPC",
                 "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
-                "BackupJobs", "Controller", "Machine", "MemberClient", logging, nioCore, nioPosix,
-                protobuf,
+                "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "PKI",
+                logging, nioCore, nioPosix, protobuf,
             ]
         ),
         .testTarget(
@@ -288,7 +294,8 @@ let package = Package(
         .testTarget(
             name: "ConformanceTests",
             dependencies: [
-                "GRPC", "EtcdProto", "TestKit", "etcd-member", nioCore, nioPosix, protobuf,
+                "GRPC", "EtcdProto", "TestKit", "etcd-member", "HTTPClient", nioCore, nioPosix,
+                protobuf,
             ],
             exclude: ["Testdata"]
         ),
@@ -296,7 +303,7 @@ let package = Package(
             name: "EndToEndTests",
             dependencies: [
                 "TestKit", "EtcdClient", "EtcdProto", "Keyspace", "Member", "Storage",
-                "etcd-member", "etcd-operator", nioCore, nioPosix, protobuf,
+                "etcd-member", "etcd-operator", "PKI", "TLS", nioCore, nioPosix, protobuf,
             ],
             exclude: ["Testdata"]
         ),
