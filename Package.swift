@@ -182,6 +182,7 @@ let package = Package(
                 logging,
             ]
         ),
+        .target(name: "KubernetesSimulator"),
         .target(
             name: "Simulator",
             dependencies: ["SimulationKit", "StoreSimulator", "OperatorSimulator", "Chance"]

@@ -9,7 +9,7 @@ package final class SimulatedProcess {
     static let database = "/member/store/data.mdb"
 
     package let id: Int32
-    let data: String
+    package let data: String
     /// The flags, by name.
     package let flags: [String: String]
     package let name: String

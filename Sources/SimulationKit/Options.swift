@@ -10,6 +10,28 @@ package struct Options: Sendable {
         case core
         /// The operator, with simulated members. Only when it is asked for.
         case operators
+        /// The operator and its agents on a simulated Kubernetes. Only when it is asked for.
+        case kubernetes
+
+        package var runsOperator: Bool { self == .operators || self == .kubernetes }
+
+        /// The faults that the world can inject.
+        package var faults: [Fault] {
+            switch self {
+            case .members, .core: Fault.ofMembers
+            case .operators: Fault.ofOperators
+            case .kubernetes: Fault.ofKubernetes
+            }
+        }
+
+        /// The world's coverage counters.
+        package var occasions: [Occasion] {
+            switch self {
+            case .members, .core: Occasion.ofMembers
+            case .operators: Occasion.ofOperators
+            case .kubernetes: Occasion.ofKubernetes
+            }
+        }
     }
 
     package var kind: Kind
@@ -31,6 +53,7 @@ package struct Options: Sendable {
     package var world = WorldOptions()
     package var core = CoreOptions()
     package var operators = OperatorOptions()
+    package var kubernetes = KubernetesOptions()
 }
 
 // MARK: - Swarm
@@ -56,6 +79,7 @@ extension Options {
         options.core = CoreOptions.swarm(&generator)
         options.drawWatchesAndLeases(seed)
         if options.kind == .operators { options.drawOperators(seed) }
+        if options.kind == .kubernetes { options.drawKubernetes(seed) }
         return options
     }
 
@@ -141,6 +165,7 @@ package struct Overrides: Hashable, Sendable {
     package var without: [Fault] = []
     package var bugs: PlantedBugs = []
     package var mistake: OperatorMistake?
+    package var kubernetesBug: KubernetesBug?
     package var ignored: [String] = []
 
     package init() {}
@@ -150,11 +175,13 @@ package struct Overrides: Hashable, Sendable {
         if let members {
             options.world.members = members
             options.operators.replicas = members
+            options.kubernetes.replicas = members
         }
         if let clients { options.clients = clients }
         if let observers { options.observers = observers }
         if let holders { options.holders = holders }
         if let duration { options.duration = min(duration, options.duration) }
+        if let kubernetesBug { options.inject(kubernetesBug) }
         for fault in without { options.faults[fault] = 0 }
         options.world.bugs = bugs
         options.operators.mistake = mistake
@@ -174,6 +201,7 @@ package struct Overrides: Hashable, Sendable {
         for fault in without { words += ["--without", fault.rawValue] }
         for (name, bug) in PlantedBugs.all where bugs.contains(bug) { words += ["--bug", name] }
         if let mistake { words += ["--bug", mistake.rawValue] }
+        if let kubernetesBug { words += ["--bug", kubernetesBug.rawValue] }
         for checker in ignored { words += ["--ignore", "'\(checker)'"] }
         return words
     }
@@ -182,9 +210,10 @@ package struct Overrides: Hashable, Sendable {
 extension Options: CustomStringConvertible {
     /// All of it, for a person who looks into a violation.
     package var description: String {
-        if kind == .operators {
+        if kind.runsOperator {
+            let setup: String = kind == .operators ? "\(operators)" : "\(kubernetes)"
             let active = faults.active.map { "\($0.rawValue) about every \(faults[$0] / 1_000)s" }
-            return (["world operators: \(operators)", "faults for \(duration)ms"] + active)
+            return (["world \(kind.rawValue): \(setup)", "faults for \(duration)ms"] + active)
                 .joined(separator: "\n")
         }
         var lines = [

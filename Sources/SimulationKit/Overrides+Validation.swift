@@ -8,7 +8,7 @@ extension Overrides {
     /// The part of `firstProblem` that needs no knowledge of a world's checkers.
     var flagProblem: String? { countProblem ?? bugProblem ?? faultProblem }
 
-    private var isOfOperators: Bool { kind == .operators }
+    private var runsOperator: Bool { kind?.runsOperator == true }
 
     /// The worlds that the run can use, for messages.
     private var worlds: String {
@@ -18,7 +18,7 @@ extension Overrides {
     private var countProblem: String? {
         let mayRunMembers = kind == nil || kind == .members
         let counts: [(flag: String, value: Int?, isUsed: Bool)] = [
-            ("--clients", clients, !isOfOperators),
+            ("--clients", clients, !runsOperator),
             ("--observers", observers, mayRunMembers),
             ("--holders", holders, mayRunMembers),
             ("--duration", duration, true),
@@ -32,7 +32,10 @@ extension Overrides {
     }
 
     private var bugProblem: String? {
-        if let mistake, !isOfOperators {
+        if let kubernetesBug, kind != .kubernetes {
+            return noEffect("--bug \(kubernetesBug.rawValue)", outside: .kubernetes)
+        }
+        if let mistake, kind != .operators {
             return noEffect("--bug \(mistake.rawValue)", outside: .operators)
         }
         for (name, bug) in PlantedBugs.all where bugs.contains(bug) {
@@ -41,7 +44,7 @@ extension Overrides {
                 return noEffect("--bug \(name)", outside: .core)
             }
             let isMissingInCore = kind == .core && !Self.coreBugs.contains(bug)
-            if isOfOperators || isMissingInCore {
+            if runsOperator || isMissingInCore {
                 return noEffect("--bug \(name)", outside: .members)
             }
         }
@@ -49,9 +52,9 @@ extension Overrides {
     }
 
     private var faultProblem: String? {
-        let injected = isOfOperators ? Fault.ofOperators : Fault.ofMembers
+        let injected = (kind ?? .members).faults
         guard let fault = without.first(where: { !injected.contains($0) }) else { return nil }
-        let other: Options.Kind = isOfOperators ? .members : .operators
+        let other = Options.Kind.allCases.first { $0.faults.contains(fault) } ?? .members
         return noEffect("--without \(fault.rawValue)", outside: other)
     }
 

@@ -1,4 +1,5 @@
 package import Chance
+import KubernetesSimulator
 import OperatorSimulator
 package import SimulationKit
 import StoreSimulator
@@ -21,6 +22,7 @@ package enum Simulation {
         case .members: return MemberSimulation(seed, options, trace).run()
         case .core: return CoreSimulation(seed, options, trace).run()
         case .operators: return OperatorSimulation(seed, options, trace).run()
+        case .kubernetes: return KubernetesSimulation(seed, options, trace).run()
         }
     }
 }
@@ -28,8 +30,12 @@ package enum Simulation {
 extension Overrides {
     /// Why `simulate` rejects these overrides; nil if it accepts them.
     package var problem: String? {
-        let checkers =
-            kind == .operators ? OperatorSimulation.checkerNames : MemberSimulation.checkerNames
+        let checkers: [String] =
+            switch kind ?? .members {
+            case .members, .core: MemberSimulation.checkerNames
+            case .operators: OperatorSimulation.checkerNames
+            case .kubernetes: KubernetesSimulation.checkerNames
+            }
         return firstProblem(knownCheckers: checkers)
     }
 }

@@ -3,12 +3,20 @@ import Raft
 import SimulationKit
 import Simulator
 
+private let operatorBugNames: String = {
+    let local = OperatorMistake.allCases.map(\.rawValue).joined(separator: ", ")
+    let kubernetes = KubernetesBug.allCases.map(\.rawValue).joined(separator: ", ")
+    let world = "with --world kubernetes, which then injects only the faults that expose it"
+    return "\(local); \(world): \(kubernetes)"
+}()
+
 /// What a person wants to be otherwise than a seed chooses.
 struct Changes: ParsableArguments {
     @Option(
         help: """
-            What to simulate: members (full members), core (Raft only) or operators (the operator \
-            with simulated members). By default each seed picks members or core.
+            What to simulate: members (full members), core (Raft only), operators (the operator \
+            with simulated members) or kubernetes (the operator and its agents in Pods). By \
+            default each seed picks members or core.
             """
     )
     var world: String?
@@ -41,7 +49,7 @@ struct Changes: ParsableArguments {
             "Inject a bug to test the checkers: "
                 + PlantedBugs.all.map(\.name).joined(separator: ", ")
                 + "; with --world operators: "
-                + OperatorMistake.allCases.map(\.rawValue).joined(separator: ", ") + "."
+                + operatorBugNames + "."
         )
     )
     var bug: [String] = []
@@ -53,7 +61,8 @@ struct Changes: ParsableArguments {
         var overrides = Overrides()
         if let world {
             guard let kind = Options.Kind(rawValue: world) else {
-                throw ValidationError("unknown world '\(world)'; use members, core or operators")
+                let known = "members, core, operators or kubernetes"
+                throw ValidationError("unknown world '\(world)'; use \(known)")
             }
             overrides.kind = kind
         }
@@ -78,6 +87,13 @@ struct Changes: ParsableArguments {
                     throw ValidationError("only one operator bug can be injected; pass one --bug")
                 }
                 overrides.mistake = mistake
+                continue
+            }
+            if let bug = KubernetesBug(rawValue: name) {
+                guard overrides.kubernetesBug == nil || overrides.kubernetesBug == bug else {
+                    throw ValidationError("only one operator bug can be injected; pass one --bug")
+                }
+                overrides.kubernetesBug = bug
                 continue
             }
             guard let planted = PlantedBugs.all.first(where: { $0.name == name }) else {

@@ -20,8 +20,8 @@ struct Summary {
 
     init(first: UInt64, _ kind: Options.Kind?) {
         self.first = first
-        kinds = kind == .operators ? Fault.ofOperators : Fault.ofMembers
-        chances = kind == .operators ? Occasion.ofOperators : Occasion.ofMembers
+        kinds = (kind ?? .members).faults
+        chances = (kind ?? .members).occasions
     }
 
     mutating func add(_ report: Report) {

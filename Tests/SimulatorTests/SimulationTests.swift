@@ -6,26 +6,35 @@ import Testing
 
 /// The simulator's promises about itself.
 @Suite struct SimulationTests {
+    /// In milliseconds. Around an operator, hardly anything happens within seconds.
+    private func duration(of kind: Options.Kind) -> Int {
+        switch kind {
+        case .members, .core: 8_000
+        case .operators: 300_000
+        case .kubernetes: 60_000
+        }
+    }
+
     /// Not equal outcomes are compared but digests of everything that happened.
     @Test(arguments: Options.Kind.allCases)
     func `a seed does the same every time, in whatever order seeds run`(kind: Options.Kind) {
         var overrides = Overrides()
         overrides.kind = kind
-        // In the operator's world hardly anything happens within seconds.
-        overrides.duration = kind == .operators ? 300_000 : 8_000
-        let seeds = (1...(kind == .operators ? 8 : 20)).map { Seed(UInt64($0) * 7) }
+        overrides.duration = duration(of: kind)
+        let seeds = (1...(kind.runsOperator ? 8 : 20)).map { Seed(UInt64($0) * 7) }
         let first = seeds.map { Simulation.run($0, overrides) }
         let second = seeds.reversed().map { Simulation.run($0, overrides) }
         #expect(first == second.reversed())
         #expect(first.map(\.events).reduce(0, +) > 100 * seeds.count / 2)
         let faults = first.map(\.faults).reduce(into: FaultCounts()) { $0 += $1 }
-        #expect(Fault.allCases.count { faults[$0] > 0 } > 12)
+        let least = kind == .kubernetes ? 8 : 12
+        #expect(Fault.allCases.count { faults[$0] > 0 } > least)
     }
 
     /// What differs from process to process, such as the seed of hashes, must not matter.
     @Test(arguments: Options.Kind.allCases)
     func `a seed does the same in another process`(kind: Options.Kind) async throws {
-        let length = kind == .operators ? "300000" : "8000"
+        let length = String(duration(of: kind))
         let arguments = ["--worker", "--world", kind.rawValue, "--seeds", "8"]
         let first = try await SimulateProgram.reports(arguments + ["--duration", length])
         let second = try await SimulateProgram.reports(arguments + ["--duration", length])

@@ -9,10 +9,11 @@ import Testing
     ]
     /// What must run the same every time: it has a port for logs, but nothing else from outside.
     static let deterministic = [
-        "Chance", "SimulationKit", "StoreSimulator", "OperatorSimulator", "Simulator",
+        "Chance", "SimulationKit", "StoreSimulator", "OperatorSimulator", "KubernetesSimulator",
+        "Simulator",
     ]
     /// The operator's own tasks, run by the world itself in a fixed order.
-    static let withTasks = "Sources/OperatorSimulator/"
+    static let withTasks = ["OperatorSimulator", "KubernetesSimulator"]
     static let withoutFoundation = [
         "Storage", "LMDBStore", "GRPC", "Member", "Server", "MemberCommands", "etcd-member", "TLS",
         "PKI",
@@ -48,7 +49,7 @@ import Testing
             "SystemRandomNumberGenerator", "clock_gettime", "Thread",
         ]
         for file in try SourceTree.files(in: "Sources/\(target)", endingIn: ".swift")
-        where !file.path.hasPrefix(PurityTests.withTasks) {
+        where !PurityTests.withTasks.contains(target) {
             for (number, line) in file.lines.enumerated() {
                 let found = words(line).filter(banned.contains)
                 #expect(found.isEmpty, "\(file.path):\(number + 1): \(line)")

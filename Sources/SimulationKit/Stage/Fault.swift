@@ -109,24 +109,46 @@ package enum Fault: String, CaseIterable, Sendable {
     /// TLS is turned on or off, the CAs change, or the certificates are unusable for a while.
     case tls
 
-    /// Those of the worlds of members.
-    package static let ofMembers = allCases.filter { !$0.isOfOperators }
-    package static let ofOperators = allCases.filter(\.isOfOperators)
+    // What happens only on Kubernetes.
 
-    private var isOfOperators: Bool {
-        switch self {
-        case .kill, .powerLoss, .blackout, .powerLossInSync, .pause, .partition, .oneWayPartition,
-            .isolation, .flakyLink, .slowDisk, .failedSync, .fullDisk, .failedCommit, .bitRot,
-            .transfer, .forgetLeader, .reconfiguration, .compaction, .snapshotCrash:
-            false
-        case .operatorKill, .operatorCrash, .machinePowerLoss, .secondOperator, .lostFiles,
-            .memberKill, .memberStop, .wipe, .damage, .rot, .lostMount, .unreadable, .fullVolume,
-            .operatorCutOff, .memberCutOff, .wrongHealth, .lostAnswer, .slowAnswer, .clockJump,
-            .ghost, .strangerPort, .outsideRemoval, .edit, .order, .fullStore, .swap, .deletion,
-            .settings, .restore, .outsideAddition, .corruptAlarm, .lostStamp, .lostDatabase, .tls:
-            true
-        }
-    }
+    /// One of the operator's watches delivers nothing for a while.
+    case staleCache
+    /// The record's ConfigMap is changed just before the operator writes it.
+    case writeConflict
+    /// The operator and users cannot reach the API server.
+    case apiOutage
+    /// Orders reach the agents after the operator has stopped waiting for them.
+    case delayedOrder
+    /// The operator is paused until another has the Lease, and then goes on for a while.
+    case deposedLeader
+    /// Several Pods are evicted at once, or one just as the operator stops another member.
+    case eviction
+    /// A node is cordoned, and its Pods are evicted.
+    case drain
+    case podDeletion
+    /// One PVC or a majority of them is deleted, with or without their Pods.
+    case claimDeletion
+    /// A node loses power, for a while or for good.
+    case nodeFailure
+    /// Nodes reach only each other, and their members keep running.
+    case nodePartition
+    /// The Pods on unreachable nodes are force-deleted, with or without their PVCs.
+    case forceDeletion
+    /// The record's ConfigMap is replaced with an earlier version.
+    case recordRollback
+
+    /// Those of the worlds of members.
+    package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
+    package static let ofOperators = Array(
+        allCases.dropFirst(ofMembers.count).prefix { $0 != .staleCache }
+    )
+    package static let ofKubernetes: [Fault] = {
+        let shared: [Fault] = [
+            .operatorKill, .operatorCrash, .memberKill, .wipe, .lostAnswer, .clockJump, .edit,
+            .settings,
+        ]
+        return shared + Array(Fault.allCases.drop { $0 != .staleCache })
+    }()
 
     package var position: Int {
         Fault.allCases.firstIndex(of: self) ?? 0

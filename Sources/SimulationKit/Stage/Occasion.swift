@@ -109,7 +109,40 @@ package enum Occasion: String, CaseIterable, Sendable {
     /// A cluster that goes back to a snapshot has taken the place of the one before.
     case restored
 
+    // What comes about only on Kubernetes.
+
+    case podEvicted
+    case evictionRefused
+    /// A voter was evicted that no PDB selected, such as one that had just been promoted.
+    case uncoveredVoterEvicted
+    /// An agent refused an order because it had received a later one.
+    case staleOrderRefused
+    /// A deposed operator sent an order or a mutating request.
+    case deposedLeaderActed
+    case operatorSuperseded
+    case rollbackDetected
+    /// An agent restarted its member while no operator was in contact.
+    case unattendedRestart
+    /// A write was acknowledged on a node that the operator could not reach.
+    case writeBehindPartition
+    case memberDeclaredLost
+    case nodeOutOfService
+    /// The run ended with a cluster that cannot be healed, and a status that says why.
+    case endedBlocked
+
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })
-    package static let ofOperators = Array(allCases.drop { $0 != .stepBootstrapped })
+    package static let ofOperators = Array(
+        allCases.dropFirst(ofMembers.count).prefix { $0 != .podEvicted }
+    )
+    package static let ofKubernetes: [Occasion] = {
+        let shared: [Occasion] = [
+            .stepBootstrapped, .stepRecordRebuilt, .stepMemberRestarted, .stepMemberGivenUp,
+            .stepMemberRemoved, .stepMemberDiscarded, .stepTrashPurged, .stepLearnerAdded,
+            .stepMemberPromoted, .stepLeaderMoved, .stepRecoveryBegun, .stepRecoveryCancelled,
+            .stepSurvivorChosen, .stepSalvaged, .stepSeedBuilt, .stepRecovered, .stepMemberUpdated,
+            .stepRolledOut, .stepScaled, .writeForgiven,
+        ]
+        return shared + Array(Occasion.allCases.drop { $0 != .podEvicted })
+    }()
 }

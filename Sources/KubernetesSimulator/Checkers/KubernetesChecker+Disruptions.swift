@@ -1,0 +1,70 @@
+import KubernetesAPI
+import OperatorSimulator
+import Planning
+import SimulationKit
+
+/// Evictions and the operator's own steps must together leave a quorum. Members that have failed
+/// are not counted as out, because neither can know of a failure at once.
+extension KubernetesChecker {
+    func excuseDisruptions(for micros: Int) {
+        excusedUntil = max(excusedUntil, world.stage.now + micros)
+    }
+
+    /// - Parameter isCovered: The PDB selects the Pod.
+    func podEvicted(_ pod: Object, isCovered: Bool) {
+        guard let container = container(of: pod), let voter = servingVoter(in: container)
+        else { return }
+        guard isCovered else { return world.stage.count(.uncoveredVoterEvicted) }
+        disrupt(voter.id, of: voter.roster, how: "evicted")
+    }
+
+    func operatorDeleted(pod: Object) {
+        if let container = container(of: pod) { operatorStopped(container) }
+    }
+
+    /// A recovery stops all members, and a cluster of one or two restarts in place.
+    func operatorStopped(_ container: Container) {
+        guard let voter = servingVoter(in: container), voter.roster.voters.count > 2,
+            let record = world.record, record.recovery == nil
+        else { return }
+        disrupt(voter.id, of: voter.roster, how: "stopped by the operator")
+    }
+
+    func operatorRemoves(_ member: Roster.Member, from roster: Roster) {
+        guard !member.isLearner, disrupted[member.id] == nil,
+            let container = world.container(of: member.name), servingVoter(in: container) != nil
+        else { return }
+        let remaining = roster.voters.filter { $0.id != member.id }
+        checkQuorum(of: remaining, after: "\(member.name) was removed")
+    }
+
+    private func container(of pod: Object) -> Container? {
+        let uid = pod.uid
+        return world.containers.first { $0.podUID == uid }
+    }
+
+    /// The member's ID and its leader's member list, if the member is a voter that serves.
+    private func servingVoter(in container: Container) -> (id: UInt64, roster: Roster)? {
+        guard container.node.state == .up, let replica = container.memberProcess?.replica,
+            let leader = world.leader(ofServingVoter: replica)
+        else { return nil }
+        return (id: replica.id, roster: leader.roster)
+    }
+
+    private func disrupt(_ id: UInt64, of roster: Roster, how: String) {
+        guard disrupted[id] == nil, let member = roster.member(id) else { return }
+        disrupted[id] = "\(how) at \(world.stage.now / 1_000_000)s"
+        checkQuorum(of: roster.voters, after: "\(member.name) was \(how)")
+    }
+
+    private func checkQuorum(of voters: [Roster.Member], after event: String) {
+        var out: [String] = []
+        for voter in voters {
+            if let how = disrupted[voter.id] { out.append("\(voter.name) \(how)") }
+        }
+        let left = voters.count - out.count
+        guard left <= voters.count / 2, world.stage.now >= excusedUntil else { return }
+        let causes = out.joined(separator: ", ")
+        report(Self.quorum, "\(event), leaving \(left) of \(voters.count) voters (\(causes))")
+    }
+}

@@ -1,0 +1,112 @@
+import ClusterAPI
+import KubernetesAPI
+import OperatorSimulator
+import Planning
+import SimulationKit
+
+/// Checks what happens to acknowledged writes. It reads the true state, never the operator's.
+final class KubernetesChecker: @unchecked Sendable {  // because one thread drives the world
+    static let oneCluster = "no two incarnations acknowledge writes"
+    static let neededClaims = "no needed PVC is deleted"
+    static let quorum = "voluntary disruption keeps quorum"
+    static let durability = "no acknowledged write is lost"
+    static let convergence = "convergence"
+    static let allNames = [oneCluster, neededClaims, quorum, durability, convergence]
+
+    unowned let world: KubernetesWorld
+    /// The IDs of the voters that a voluntary disruption has taken out, and how.
+    var disrupted: [UInt64: String] = [:]
+    /// Until then, a disruption may rest on a readiness that a fault has outdated.
+    var excusedUntil = 0
+
+    /// The IDs of the clusters that have run, oldest first.
+    private var clusters: [UInt64] = []
+    /// The index of the newest that has acknowledged a write.
+    private var newestWriter = 0
+    /// The keys that the newest cluster must have, oldest first.
+    private var acknowledged: [String] = []
+    /// The keys that recoveries have lost.
+    private var lostKeys: [String] = []
+    private var hasLastRecoveryLostWrites = false
+    /// The members that each recovery replaces, by the new cluster's ID.
+    private var predecessors: [UInt64: [String]] = [:]
+
+    init(_ world: KubernetesWorld) { self.world = world }
+
+    /// The first violation is preceded by the state of the world.
+    func report(_ checker: String, _ text: String) {
+        let stage = world.stage
+        guard stage.violations.isEmpty, !stage.ignored.contains(checker) else { return }
+        for line in world.stateSummary() { world.note(.phase, line) }
+        stage.report(checker, text)
+    }
+
+    // MARK: - Writes
+
+    func writeAcknowledged(_ key: String, by leader: Replica) {
+        guard let index = clusters.firstIndex(of: leader.clusterID) else { return }
+        let cluster = String(leader.clusterID, radix: 16)
+        if index < newestWriter {
+            let newer = String(clusters[newestWriter], radix: 16)
+            report(Self.oneCluster, "cluster \(cluster) acknowledged \(key) after \(newer) had")
+        }
+        newestWriter = max(newestWriter, index)
+        if let last = acknowledged.last, leader.story.store[last] == nil {
+            report(Self.durability, "cluster \(cluster) acknowledged \(key), but lacks \(last)")
+        }
+        acknowledged.append(key)
+    }
+
+    func seedBuilt(_ clusterID: UInt64) {
+        predecessors[clusterID] = world.record?.members.map { $0.name }
+    }
+
+    /// A member has read its WAL. If it is the first of a new cluster, that may lack only the
+    /// writes that no member of the old one has any more.
+    func memberOpened(_ replica: Replica) {
+        disrupted[replica.id] = nil
+        if clusters.contains(replica.clusterID) { return }
+        clusters.append(replica.clusterID)
+        let kept = replica.story.store
+        let missing: [String] = acknowledged.filter { kept[$0] == nil }
+        let replaced: [String]? = predecessors[replica.clusterID]
+        for volume in world.volumes where volume.isSound && !missing.isEmpty {
+            guard replaced?.contains(volume.member) ?? true, let log = volume.readLog(),
+                let key = missing.first(where: { log.story.store[$0] != nil })
+            else { continue }
+            report(Self.durability, "the new cluster lacks \(key), which \(volume.member) has")
+        }
+        acknowledged.removeAll { kept[$0] == nil }
+        lostKeys += missing
+        hasLastRecoveryLostWrites = !missing.isEmpty
+        world.stage.count(.writeForgiven, by: missing.count)
+    }
+
+    /// Checks a cluster that has reached its spec.
+    func checkEnd(_ replicas: [Replica], _ status: ClusterStatus) {
+        for replica in replicas {
+            guard let key = acknowledged.first(where: { replica.story.store[$0] == nil })
+            else { continue }
+            report(Self.durability, "\(key) is missing from \(replica.data)")
+        }
+        if hasLastRecoveryLostWrites, status.lastDataLoss?.incarnation != status.incarnation {
+            report(Self.durability, "the last recovery lost writes, and the status does not say so")
+        }
+    }
+
+    // MARK: - PVCs
+
+    /// A PVC is needed if its member belongs to the newest cluster, or it has a lost write.
+    func operatorDeleted(claim: Object) {
+        guard let volume = world.volume(boundTo: claim), volume.isSound, let log = volume.readLog()
+        else { return }
+        if let key = lostKeys.first(where: { log.story.store[$0] != nil }) {
+            report(Self.neededClaims, "PVC \(claim.name) has \(key), which a recovery lost")
+        }
+        guard log.clusterID == clusters.last else { return }
+        let wasRemoved = world.volumes.contains { (other: SimulatedVolume) -> Bool in
+            other.readLog()?.story.roster.removed.contains(log.memberID) ?? false
+        }
+        if !wasRemoved { report(Self.neededClaims, "PVC \(claim.name) is a current member's") }
+    }
+}

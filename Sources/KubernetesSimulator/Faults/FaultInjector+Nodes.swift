@@ -1,0 +1,125 @@
+import Chance
+import KubernetesAPI
+import OperatorSimulator
+import SimulationKit
+
+/// Faults of nodes, and what administrators do about them.
+extension FaultInjector {
+    /// The reachable nodes that run a container, in random order.
+    private func busyNodes(_ generator: inout Generator) -> [SimulatedNode] {
+        var busy = world.nodes.filter { (node: SimulatedNode) -> Bool in
+            node.state == .up && world.containers.contains { $0.node === node }
+        }
+        generator.shuffle(&busy)
+        return busy
+    }
+
+    private func disconnect(_ node: SimulatedNode, as state: SimulatedNode.State) {
+        world.note(.fault, "\(node.name) is \(state)")
+        node.state = state
+        // Its Pods count as ready for as long as it does.
+        world.checker.excuseDisruptions(for: KubernetesWorld.nodeGracePeriod + 5_000_000)
+    }
+
+    func reconnect(_ node: SimulatedNode) {
+        guard node.state == .partitioned || node.state == .down else { return }
+        world.note(.fault, "\(node.name) is back")
+        node.state = .up
+    }
+
+    private func reconnect(_ nodes: [SimulatedNode], after delay: Int) {
+        world.stage.plan(in: delay) { [unowned self] in
+            for node in nodes { reconnect(node) }
+        }
+    }
+
+    // MARK: - Drains
+
+    func drainNode(_ generator: inout Generator) -> Bool {
+        guard let node = busyNodes(&generator).first(where: { !$0.isCordoned }) else {
+            return false
+        }
+        world.note(.fault, "\(node.name) is cordoned and drained")
+        node.isCordoned = true
+        world.publish(node)
+        evictPods(on: node, after: seconds(0...5, &generator))
+        world.stage.plan(in: seconds(10...90, &generator)) { [unowned self] in uncordon(node) }
+        return true
+    }
+
+    /// Retries like `kubectl drain`.
+    private func evictPods(on node: SimulatedNode, after delay: Int) {
+        world.stage.plan(in: delay) { [unowned self] in
+            guard node.isCordoned else { return }
+            for pod in world.store.all(.pods) where pod.nodeName == node.name {
+                world.evict(pod.name)
+            }
+            evictPods(on: node, after: 5_000_000)
+        }
+    }
+
+    func uncordon(_ node: SimulatedNode) {
+        guard node.isCordoned else { return }
+        world.note(.fault, "\(node.name) is uncordoned")
+        node.isCordoned = false
+        world.publish(node)
+    }
+
+    // MARK: - Power
+
+    func failNode(_ generator: inout Generator) -> Bool {
+        guard let node = busyNodes(&generator).first else { return false }
+        let local = world.volumes.filter { $0.node === node }
+        let isPermanent = generator.chance(0.4) && mayDestroy(local)
+        let delay = seconds(5...150, &generator)
+        disconnect(node, as: isPermanent ? .destroyed : .down)
+        world.cutPower(of: node)
+        guard isPermanent else {
+            reconnect([node], after: delay)
+            return true
+        }
+        for volume in local { volume.isDestroyed = true }
+        world.stage.plan(in: delay) { [unowned self] in replace(node) }
+        return true
+    }
+
+    private func replace(_ node: SimulatedNode) {
+        world.note(.ask, "the user taints \(node.name) as out of service, and adds a node")
+        world.stage.count(.nodeOutOfService)
+        node.isOutOfService = true
+        world.publish(node)
+        for volume in world.volumes where volume.node === node { deleteClaim(of: volume) }
+        world.addNode()
+    }
+
+    // MARK: - Partitions
+
+    /// Cuts off one node or a majority, which goes on acknowledging writes.
+    func partitionNodes(_ generator: inout Generator) -> Bool {
+        let busy = busyNodes(&generator)
+        if busy.isEmpty || world.nodes.contains(where: { $0.state == .partitioned }) {
+            return false
+        }
+        let victims = Array(busy.prefix(generator.chance(0.6) ? busy.count / 2 + 1 : 1))
+        for node in victims { disconnect(node, as: .partitioned) }
+        reconnect(victims, after: seconds(10...150, &generator))
+        return true
+    }
+
+    /// What users do about Pods that stay terminating. The members may be running.
+    func forceDeletePods(_ generator: inout Generator) -> Bool {
+        let stuck = world.store.all(.pods).filter { (pod: Object) -> Bool in
+            guard let node = world.node(of: pod) else { return false }
+            return node.state != .up
+        }
+        if stuck.isEmpty { return false }
+        for pod in stuck {
+            world.note(.fault, "the user force-deletes Pod \(pod.name)")
+            world.store.remove(.pods, pod.name)
+        }
+        let volumes: [SimulatedVolume] = stuck.compactMap { world.volume(of: $0.name) }
+        guard generator.chance(0.5), mayDestroy(volumes) else { return true }
+        for volume in volumes { deleteClaim(of: volume) }
+        return true
+    }
+}

@@ -1,0 +1,73 @@
+import Chance
+import KubernetesAPI
+import OperatorSimulator
+import Planning
+import SimulationKit
+import Storage
+import StorageDoubles
+
+/// Faults that destroy data.
+extension FaultInjector {
+    /// Most seeds leave one voter its data, because nothing more happens after a total loss.
+    func mayDestroy(_ victims: [SimulatedVolume]) -> Bool {
+        guard let record = world.record, record.phase == .bootstrapped else { return false }
+        if world.options.mayLoseAllData { return true }
+        let names: [String] = victims.map { $0.member }
+        return record.voters.contains { (voter: ClusterRecord.Member) -> Bool in
+            guard voter.departure == nil, !names.contains(voter.name) else { return false }
+            return world.volume(of: voter.name)?.hasData == true
+        }
+    }
+
+    func deleteClaim(of volume: SimulatedVolume) {
+        guard world.store.get(.claims, volume.claimName)?.uid == volume.claimUID else { return }
+        world.note(.fault, "the user deletes the PVC of \(volume.member)")
+        volume.deletedAt = world.stage.now
+        world.store.delete(.claims, volume.claimName)
+    }
+
+    func deleteClaims(_ generator: inout Generator) -> Bool {
+        var mounted: [SimulatedVolume] = world.containers.map { $0.volume }.filter { $0.isSound }
+        generator.shuffle(&mounted)
+        let count = generator.chance(0.4) ? mounted.count / 2 + 1 : 1
+        let victims = Array(mounted.prefix(count))
+        guard !victims.isEmpty, mayDestroy(victims) else { return false }
+        let deletesPods = generator.chance(0.7)
+        for volume in victims {
+            deleteClaim(of: volume)
+            guard deletesPods else { continue }
+            world.note(.fault, "the user deletes Pod \(volume.member)")
+            world.store.delete(.pods, volume.member)
+        }
+        return true
+    }
+
+    /// A volume comes back blank, or only without the member's data.
+    func wipeVolume(_ generator: inout Generator) -> Bool {
+        guard let record = world.record else { return false }
+        let candidates = world.containers.filter { (container: Container) -> Bool in
+            guard container.node.state == .up, container.volume.isSound else { return false }
+            return record.member(container.volume.member)?.hasLog == true
+        }
+        if candidates.isEmpty { return false }
+        let victim = generator.pick(candidates)
+        let volume = victim.volume
+        guard mayDestroy([volume]) else { return false }
+        let isBlank = generator.chance(0.5)
+        world.note(.fault, "the \(isBlank ? "volume" : "data") of \(volume.member) is wiped")
+        world.checker.excuseDisruptions(for: 5_000_000)
+        world.stop(victim)
+        volume.isWiped = true
+        if isBlank {
+            volume.disk = SimulatedVolume.blankDisk()
+            return true
+        }
+        do throws(DiskError) {
+            try volume.disk.removeAll(volume.data)
+            try volume.disk.syncDirectory(Path.parent(of: volume.data))
+        } catch {
+            fatalError("cannot wipe a simulated volume: \(error)")
+        }
+        return true
+    }
+}

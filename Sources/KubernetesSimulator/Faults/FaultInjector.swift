@@ -1,0 +1,163 @@
+import Chance
+import KubernetesAPI
+import OperatorSimulator
+import Planning
+import SimulationKit
+
+/// Injects the scheduled faults. Each method returns false if its fault cannot happen now.
+final class FaultInjector {
+    unowned let world: KubernetesWorld
+    private let user: SimulatedUser
+    private let rates: FaultRates
+    private lazy var schedule = FaultSchedule(world.stage, rates) {
+        [unowned self] fault, generator in
+        inject(fault, &generator)
+    }
+
+    init(_ world: KubernetesWorld, _ user: SimulatedUser, _ rates: FaultRates) {
+        self.world = world
+        self.user = user
+        self.rates = rates
+    }
+
+    func start() { schedule.start() }
+
+    /// Heals all that is not destroyed.
+    func stop() {
+        schedule.stop()
+        world.faultEnds = [:]
+        for process in world.operators { process.pendingFault = nil }
+        for node in world.nodes {
+            reconnect(node)
+            uncordon(node)
+        }
+    }
+
+    func seconds(_ range: ClosedRange<Int>, _ generator: inout Generator) -> Int {
+        generator.within(range) * 1_000_000
+    }
+
+    private func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
+        switch fault {
+        case .operatorKill, .operatorCrash, .deposedLeader, .staleCache:
+            return disturbOperator(fault, &generator)
+        case .lostAnswer, .writeConflict, .delayedOrder: begin(fault, &generator)
+        case .apiOutage: beginOutage(&generator)
+        case .recordRollback: return rollBackRecord(&generator)
+        case .clockJump:
+            // Past the limit of one replacement an hour, or past the retention of the trash.
+            let hours: Int = generator.pick([1, 25])
+            world.note(.fault, "the clock jumps forward by \(hours)h")
+            world.wallOffset += .seconds(hours * 3_600)
+        case .edit:
+            user.replicas = generator.pick([1, 2, 3, 3, 3, 4, 5])
+            user.applySpec()
+        case .settings:
+            if generator.chance(0.5) { user.snapshotCount += 1 } else { user.podRevision += 1 }
+            user.applySpec()
+        case .memberKill: return killMember(&generator)
+        case .podDeletion: return deletePod(&generator)
+        case .eviction: return evictPods(&generator)
+        case .claimDeletion: return deleteClaims(&generator)
+        case .wipe: return wipeVolume(&generator)
+        case .drain: return drainNode(&generator)
+        case .nodeFailure: return failNode(&generator)
+        case .nodePartition: return partitionNodes(&generator)
+        case .forceDeletion: return forceDeletePods(&generator)
+        default: return false
+        }
+        return true
+    }
+
+    /// Starts a fault that lasts for a while.
+    private func begin(_ fault: Fault, _ generator: inout Generator) {
+        let length = seconds(2...30, &generator)
+        world.note(.fault, "\(fault.rawValue) for \(length / 1_000_000)s")
+        world.faultEnds[fault] = world.stage.now + length
+    }
+
+    // MARK: - The operator and the API server
+
+    private func disturbOperator(_ fault: Fault, _ generator: inout Generator) -> Bool {
+        guard let process = world.activeOperator else { return false }
+        switch fault {
+        case .operatorKill:
+            process.kill("on SIGKILL")
+            // Agents restart their members only after 30 s without an operator.
+            world.leaseFreeAt += seconds(0...40, &generator)
+        case .staleCache:
+            let resource = generator.pick(WatchCache.watched)
+            let length = seconds(2...60, &generator)
+            world.note(.fault, "the watch of \(resource.plural) stalls for \(length / 1_000_000)s")
+            process.cache.stall(resource, until: world.stage.now + length)
+        default:
+            guard process.pendingFault == nil else { return false }
+            process.pendingFault = (fault: fault, mutations: generator.below(12))
+        }
+        return true
+    }
+
+    private func beginOutage(_ generator: inout Generator) {
+        begin(.apiOutage, &generator)
+        let end: Int = world.faultEnds[.apiOutage] ?? 0
+        for process in world.operators {
+            for resource in WatchCache.watched { process.cache.stall(resource, until: end) }
+        }
+        world.stage.plan(in: 10_000_000) { [unowned self] in
+            guard world.isActive(.apiOutage) else { return }
+            world.activeOperator?.kill("because it cannot renew the Lease")
+        }
+    }
+
+    /// As when a backup of the namespace is restored.
+    private func rollBackRecord(_ generator: inout Generator) -> Bool {
+        guard let current = world.record, !world.recordHistory.isEmpty else { return false }
+        let object = generator.pick(world.recordHistory)
+        guard !object.isMarkedRolledBack, let old = object.clusterRecord,
+            old.phase == .bootstrapped, old != current
+        else { return false }
+        let names = old.members.map { $0.name }.joined(separator: ", ")
+        let epoch: String = object["data", "epoch"].stringValue ?? ""
+        world.note(.fault, "the record is rolled back to epoch \(epoch), with members \(names)")
+        // The PDB follows the record until the rollback is noticed.
+        world.checker.excuseDisruptions(for: 120_000_000)
+        world.store.put(.configMaps, object)
+        if generator.chance(0.5) { world.activeOperator?.kill("with the rollback") }
+        return true
+    }
+
+    // MARK: - Pods
+
+    private func killMember(_ generator: inout Generator) -> Bool {
+        let running = world.containers.filter { $0.memberProcess != nil }
+        if running.isEmpty { return false }
+        let victim = generator.pick(running)
+        let isWholeContainer = generator.chance(0.3) && victim.node.state == .up
+        let what = isWholeContainer ? "container" : "process"
+        world.note(.fault, "the \(what) of \(victim.volume.member) is killed")
+        // Its Pod counts as ready until the probe has failed three times.
+        world.checker.excuseDisruptions(for: 5_000_000)
+        if let process = victim.memberProcess { world.end(process, .signal(9), "") }
+        if isWholeContainer { world.stop(victim) }
+        return true
+    }
+
+    private func deletePod(_ generator: inout Generator) -> Bool {
+        let pods = world.store.all(.pods)
+        if pods.isEmpty { return false }
+        let name = generator.pick(pods).name
+        world.note(.fault, "the user deletes Pod \(name)")
+        world.store.delete(.pods, name)
+        return true
+    }
+
+    /// While the fault is active, `AgentPort` also tries an eviction after each stop order.
+    private func evictPods(_ generator: inout Generator) -> Bool {
+        var pods = world.store.all(.pods)
+        if pods.isEmpty { return false }
+        begin(.eviction, &generator)
+        generator.shuffle(&pods)
+        for pod in pods.prefix(generator.within(0...3)) { world.evict(pod.name) }
+        return true
+    }
+}

@@ -1,0 +1,102 @@
+import ClusterAPI
+import KubernetesAPI
+import KubernetesRuntime
+import OperatorSimulator
+import Planning
+import SimulationKit
+
+/// Edits the EtcdCluster, and follows the manual where the operator needs help. It never declares
+/// anything that is false.
+final class SimulatedUser {
+    static let lostMembersKey = "etcd-operator.dev/lost-members"
+    /// The key of a Pod label, whose change recreates the Pods.
+    static let revisionLabel = "revision"
+
+    private unowned let world: KubernetesWorld
+    var replicas: Int
+    /// A flag, whose change restarts the members in their Pods.
+    var snapshotCount = 10_000
+    var podRevision = 0
+    private var generation: Int64 = 0
+    private var lostMembers: [String] = []
+
+    init(_ world: KubernetesWorld) {
+        self.world = world
+        replicas = world.options.replicas
+    }
+
+    /// Creates or updates the EtcdCluster.
+    func applySpec() {
+        let options = world.options
+        var spec: Object = [:]
+        spec["replicas"] = .integer(Int64(replicas))
+        spec["settings", "snapshotCount"] = .integer(Int64(snapshotCount))
+        spec["pod", "labels", Self.revisionLabel] = .string("r\(podRevision)")
+        spec["healing", "unhealthyAfter"] = .string("\(options.unhealthyAfter)s")
+        spec["healing", "replaceAfter"] = .string("\(options.replaceAfter)s")
+        spec["healing", "learnerTimeout"] = "120s"
+        spec["healing", "quorumLoss", "after"] = .string("\(options.quorumLossAfter)s")
+        generation += 1
+        var object = world.resource
+        object["metadata", "name"] = .string(KubernetesWorld.cluster.name)
+        object["metadata", "namespace"] = .string(KubernetesWorld.cluster.namespace)
+        object["metadata", "generation"] = .integer(generation)
+        object["spec"] = spec
+        let settings = "snapshotCount \(snapshotCount), Pod revision \(podRevision)"
+        world.note(.fault, "the user applies \(replicas) replicas, \(settings)")
+        world.store.put(.etcdClusters, object)
+    }
+
+    /// Called once a minute.
+    func attend() {
+        if world.isActive(.apiOutage) { return }
+        if world.store.get(.configMaps, KubernetesWorld.recordName)?.isMarkedRolledBack == true {
+            world.note(.ask, "the user deletes the rolled-back record")
+            world.store.remove(.configMaps, KubernetesWorld.recordName)
+        } else if let process = world.activeOperator, process.records?.isSuperseded == true {
+            world.stage.count(.operatorSuperseded)
+            process.kill("because the user restarts it")
+        }
+        finishDeletions()
+        guard let record = world.record else { return }
+        declareLostMembers(of: record)
+        if record.rollout?.halted != nil {
+            snapshotCount += 1
+            applySpec()
+        }
+    }
+
+    /// A deleted PVC stays for as long as its Pod, which the operator keeps if it needs the data.
+    private func finishDeletions() {
+        for volume in world.volumes where !volume.isDestroyed {
+            guard let time = volume.deletedAt, world.stage.now - time > 60_000_000 else { continue }
+            world.note(.ask, "the user deletes Pod \(volume.member), whose PVC is terminating")
+            world.store.delete(.pods, volume.member)
+        }
+    }
+
+    private func declareLostMembers(of record: ClusterRecord) {
+        for member in record.members where member.launched {
+            guard let id = member.id?.description, !lostMembers.contains(id),
+                let volume = world.volume(of: member.name), isLost(volume)
+            else { continue }
+            world.note(.ask, "the user declares \(member.name) (\(id)) lost")
+            world.stage.count(.memberDeclaredLost)
+            volume.isAbandoned = true
+            lostMembers.append(id)
+            let listed = Object.string(lostMembers.joined(separator: ","))
+            world.store.edit(.etcdClusters, KubernetesWorld.cluster.name) { object in
+                object["metadata", "annotations", Self.lostMembersKey] = listed
+            }
+        }
+    }
+
+    /// Its member can never run again.
+    private func isLost(_ volume: SimulatedVolume) -> Bool {
+        if volume.isWiped { return true }
+        guard world.container(of: volume.member) == nil else { return false }
+        if volume.isDestroyed { return true }
+        let isTrashed = world.store.get(.claims, volume.claimName)?.label("trash") != nil
+        return isTrashed && world.store.get(.pods, volume.member) == nil
+    }
+}

@@ -1,0 +1,142 @@
+import Agent
+import ClusterAPI
+import Controller
+import Machine
+import OperatorSimulator
+import Planning
+import SimulationKit
+import Storage
+import StorageDoubles
+
+/// A running container: the real agent on the Pod's volume, and the process table that it uses.
+final class Container: ProcessHost, @unchecked Sendable {  // because one thread drives the world
+    private unowned let world: KubernetesWorld
+    let podUID: String
+    let node: SimulatedNode
+    let volume: SimulatedVolume
+    let startedAt: Int
+    /// Nil once the container has stopped.
+    var agent: MemberAgent?
+    private(set) var memberProcess: SimulatedProcess?
+    /// The kubelet has sent SIGTERM.
+    var isTerminating = false
+    /// When its readiness probe last succeeded.
+    var readyAt: Int?
+    private var exits: [EndedProcess] = []
+    private var logPath = ""
+
+    init(_ world: KubernetesWorld, podUID: String, node: SimulatedNode, volume: SimulatedVolume) {
+        self.world = world
+        self.podUID = podUID
+        self.node = node
+        self.volume = volume
+        startedAt = world.stage.now
+    }
+
+    var podIP: String { "10.0.0.1" }
+
+    func startAgent() {
+        let root: StateDirectory
+        do throws(OperatorError) {
+            root = try StateDirectory(volume: SimulatedVolume.mountPath, on: volume.disk)
+        } catch {
+            fatalError("cannot mount a simulated volume: \(error)")
+        }
+        let checker = world.checker
+        let truncates = world.options.bug == .truncatesSnapshot
+        let tools = SimulatedTools(
+            disk: volume.disk,
+            mistake: truncates ? OperatorMistake.losesLastWrite : nil,
+            willRestore: { clusterID, _ in checker.seedBuilt(clusterID) }
+        )
+        let identity = AgentIdentity(
+            cluster: KubernetesWorld.cluster,
+            member: volume.member,
+            podUID: podUID,
+            podIP: podIP
+        )
+        agent = MemberAgent(
+            identity,
+            volume: root,
+            processes: self,
+            tools: tools,
+            programs: tools,
+            clocks: world.clocks,
+            logger: KubernetesWorld.logger
+        )
+    }
+
+    /// What the agent's daemon does once a second.
+    func superviseMember() {
+        guard memberProcess == nil, let agent else { return }
+        world.spawnTask { [self] in
+            let hadProcess = memberProcess != nil
+            do throws(OperatorError) {
+                try await agent.restartIfUnattended()
+            } catch {
+                world.note(.message, "the agent of \(volume.member) fails to restart it: \(error)")
+            }
+            if !hadProcess, memberProcess != nil { world.stage.count(.unattendedRestart) }
+        }
+    }
+
+    func recordExit(_ exit: EndedProcess, lastWords: String) {
+        memberProcess = nil
+        exits.append(exit)
+        if lastWords.isEmpty { return }
+        do throws(DiskError) {
+            try volume.disk.createDirectory(Path.parent(of: logPath))
+            try volume.disk.replace(logPath, with: Array("\(lastWords)\n".utf8))
+        } catch {
+            fatalError("cannot write a simulated member's log: \(error)")
+        }
+    }
+
+    // MARK: - ProcessHost
+
+    /// No process outlives its container.
+    func adopt(ifOlderThan age: Duration) throws(OperatorError) -> Int { 0 }
+
+    func process(using data: String) -> ProcessState {
+        guard let running = memberProcess, running.data == data else { return ProcessState.none }
+        return .running(processID: running.id, since: world.monotonic(running.since))
+    }
+
+    func isStopping(_ data: String) -> Bool { memberProcess?.terminatedAt != nil }
+
+    func takeEnded(_ data: String) -> [EndedProcess] {
+        let taken = exits
+        exits = []
+        return taken
+    }
+
+    func users(below directory: String) -> [String] {
+        guard let running = memberProcess, running.data.hasPrefix(directory + "/") else {
+            return []
+        }
+        return [running.data]
+    }
+
+    func start(
+        _ program: String,
+        _ arguments: [String],
+        data: String,
+        log: String
+    ) throws(OperatorError) -> Int32 {
+        guard agent != nil else { throw OperatorError(.process, "the container has stopped") }
+        guard memberProcess == nil else {
+            throw OperatorError(.process, "a process is running already", at: data)
+        }
+        let started = world.startProcess(in: self, arguments)
+        memberProcess = started
+        logPath = log
+        return started.id
+    }
+
+    /// A simulated member never outlasts its grace period.
+    func stop(_ data: String, patience: Duration) throws(OperatorError) -> Bool {
+        guard let running = memberProcess, running.terminatedAt == nil else { return false }
+        world.terminate(running)
+        return true
+    }
+}

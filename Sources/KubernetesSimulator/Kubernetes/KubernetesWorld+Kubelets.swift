@@ -1,0 +1,115 @@
+import Agent
+import Chance
+import Controller
+import KubernetesAPI
+import OperatorSimulator
+import Planning
+import SimulationKit
+import StorageDoubles
+
+/// The kubelets. One that cannot reach the API server leaves its containers running.
+extension KubernetesWorld {
+    /// A Pod stays ready for this long after its last successful probe.
+    private static let readinessDelay = 3_000_000
+
+    func runKubelets() {
+        for container in containers where container.node.state == .up {
+            // Its Pod was force-deleted.
+            if store.get(.pods, container.volume.member)?.uid != container.podUID {
+                stop(container)
+            }
+        }
+        for pod in store.all(.pods) {
+            guard let node = node(of: pod), node.state == .up else { continue }
+            sync(pod, on: node)
+        }
+        for container in containers { container.superviseMember() }
+    }
+
+    func node(of pod: Object) -> SimulatedNode? {
+        let name = pod.nodeName
+        return nodes.first { $0.name == name }
+    }
+
+    /// Kills a container with its member. The kubelet restarts it if its Pod still exists.
+    func stop(_ container: Container) {
+        if let process = container.memberProcess { end(process, .signal(9), "") }
+        container.agent = nil
+        containers.removeAll { $0 === container }
+    }
+
+    /// Stops a node's containers. Writes that were not synced may be lost.
+    func cutPower(of node: SimulatedNode) {
+        for container in containers where container.node === node {
+            stop(container)
+            let volume = container.volume
+            let tear = stage.generator.pick([MemoryDisk.Tear.nothing, .sectors, .bytes])
+            volume.disk = volume.disk.afterPowerLoss(seed: stage.generator.next(), tear: tear)
+        }
+    }
+
+    private func sync(_ pod: Object, on node: SimulatedNode) {
+        let uid = pod.uid
+        let running = containers.first { $0.podUID == uid }
+        if pod.isTerminating { return shutDown(pod, running) }
+        guard let running else { return startContainer(of: pod, on: node) }
+        if let process = running.memberProcess, process.terminatedAt == nil,
+            let replica = process.replica, leader(ofServingVoter: replica) != nil
+        {
+            running.readyAt = stage.now
+        }
+        var isReady = false
+        if let time = running.readyAt { isReady = stage.now - time < Self.readinessDelay }
+        guard isReady != pod.isReady else { return }
+        note(.write, "Pod \(pod.name) is \(isReady ? "ready" : "not ready")")
+        store.edit(.pods, pod.name) { $0.setReady(isReady) }
+    }
+
+    private func startContainer(of pod: Object, on node: SimulatedNode) {
+        var state: Object = ["name": "member"]
+        guard let volume = mountableVolume(of: pod) else {
+            state["state", "waiting", "reason"] = "ContainerCreating"
+            if pod.phase == "Running" { state["lastState", "terminated", "reason"] = "Error" }
+            store.edit(.pods, pod.name) { stored in
+                stored["status", "containerStatuses"] = .list([state])
+                stored.setReady(false)
+            }
+            return
+        }
+        note(.start, "the agent of \(pod.name) starts in Pod \(pod.uid) on \(node.name)")
+        let started = Container(self, podUID: pod.uid, node: node, volume: volume)
+        containers.append(started)
+        started.startAgent()
+        state["state", "running", "startedAt"] = .string("\(wallNow)")
+        store.edit(.pods, pod.name) { stored in
+            stored["status", "phase"] = "Running"
+            stored["status", "podIP"] = .string(started.podIP)
+            stored["status", "containerStatuses"] = .list([state])
+            stored.setReady(false)
+        }
+    }
+
+    /// Attachment is exclusive, as the runtime requires of a storage class.
+    private func mountableVolume(of pod: Object) -> SimulatedVolume? {
+        guard let claim = store.get(.claims, pod.claimName), !claim.isTerminating,
+            let found = volume(boundTo: claim), !found.isDestroyed,
+            !containers.contains(where: { $0.volume === found })
+        else { return nil }
+        return found
+    }
+
+    private func shutDown(_ pod: Object, _ running: Container?) {
+        if let running, !running.isTerminating {
+            running.isTerminating = true
+            do throws(OperatorError) {
+                try running.agent?.shutDown()
+            } catch {
+                note(.message, "the agent of \(pod.name) fails to stop its member: \(error)")
+            }
+        }
+        if running?.memberProcess != nil { return }
+        if let running { stop(running) }
+        note(.end, "Pod \(pod.name) is gone")
+        store.remove(.pods, pod.name)
+    }
+}

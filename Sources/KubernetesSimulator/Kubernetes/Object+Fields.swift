@@ -1,0 +1,43 @@
+import KubernetesAPI
+import Machine
+import Planning
+
+/// The fields that the models read. They do not use the runtime's accessors, which are under test.
+extension Object {
+    func has(_ wanted: [String: String]) -> Bool {
+        let own = self["metadata", "labels"]
+        return wanted.allSatisfy { own[$0.key].stringValue == $0.value }
+    }
+
+    func label(_ name: String) -> String? {
+        self["metadata", "labels", "etcd-operator.dev/\(name)"].stringValue
+    }
+
+    var phase: String { self["status", "phase"].stringValue ?? "" }
+
+    /// Of a Pod or a Node.
+    var isReady: Bool { condition("Ready")["status"].stringValue == "True" }
+
+    mutating func setReady(_ isReady: Bool) {
+        let ready: Object = ["type": "Ready", "status": .string(isReady ? "True" : "False")]
+        self["status", "conditions"] = .list([ready])
+    }
+
+    /// Of a Pod.
+    var nodeName: String? { self["spec", "nodeName"].stringValue }
+
+    /// Of a Pod.
+    var claimName: String {
+        let volume: Object = self["spec", "volumes"].items.first ?? .null
+        return volume["persistentVolumeClaim", "claimName"].stringValue ?? ""
+    }
+
+    /// Of the record's ConfigMap.
+    var clusterRecord: ClusterRecord? {
+        guard let text = self["data", "cluster.json"].stringValue else { return nil }
+        return try? StateFile.decode(ClusterRecord.self, from: Array(text.utf8))
+    }
+
+    /// Of the record's ConfigMap: an operator has refused it as rolled back.
+    var isMarkedRolledBack: Bool { !self["data", "rolledBack"].isNull }
+}

@@ -1,0 +1,50 @@
+import OperatorSimulator
+import Storage
+import StorageDoubles
+
+/// The volume of one PVC.
+final class SimulatedVolume {
+    static let mountPath = "/var/lib/etcd"
+
+    let member: String
+    let claimName: String
+    let claimUID: String
+    /// The member's data directory.
+    let data: String
+    /// Nil for a network volume.
+    let node: SimulatedNode?
+    var disk = SimulatedVolume.blankDisk()
+    /// When a user deleted its PVC.
+    var deletedAt: Int?
+    /// It can never be mounted again. A force-deleted Pod may still be using it.
+    var isDestroyed = false
+    var isWiped = false
+    /// A user has declared its member lost.
+    var isAbandoned = false
+
+    init(member: String, claimName: String, claimUID: String, node: SimulatedNode?) {
+        self.member = member
+        self.claimName = claimName
+        self.claimUID = claimUID
+        self.node = node
+        data = "\(SimulatedVolume.mountPath)/clusters/default/db/members/\(member)/data"
+    }
+
+    static func blankDisk() -> MemoryDisk {
+        let disk = MemoryDisk(capacity: 32 << 30)
+        do throws(DiskError) {
+            try disk.createDirectory(mountPath)
+        } catch {
+            fatalError("cannot create a simulated volume: \(error)")
+        }
+        return disk
+    }
+
+    /// No fault or user has taken its data, or is about to.
+    var isSound: Bool { deletedAt == nil && !isDestroyed && !isWiped && !isAbandoned }
+
+    var hasData: Bool { isSound && readLog() != nil }
+
+    /// Nil if it has no WAL.
+    func readLog() -> Replica.Log? { try? Replica.Log(data, on: disk) }
+}

@@ -1,0 +1,156 @@
+import Chance
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Logging
+import Machine
+import OperatorSimulator
+import Planning
+import SimulationKit
+
+/// A Kubernetes cluster with one EtcdCluster. The operator and the agents are real; the control
+/// plane, the kubelets and the members are models. Times are in microseconds.
+final class KubernetesWorld: @unchecked Sendable {  // because one thread drives the world
+    static let cluster = ClusterName(namespace: "default", name: "db")
+    static let recordName = "db-record"
+    static let logger = Logger(label: "world") { _ in SwiftLogNoOpLogHandler() }
+
+    let stage: Stage
+    let options: KubernetesOptions
+    let stagehand = Stagehand()
+    let store = ObjectStore()
+    lazy var checker = KubernetesChecker(self)
+
+    var nodes: [SimulatedNode] = []
+    /// Every volume that was ever provisioned, oldest first.
+    var volumes: [SimulatedVolume] = []
+    var containers: [Container] = []
+    var processes: [SimulatedProcess] = []
+    var lastProcessID: Int32 = 100
+
+    /// The operator that holds the Lease, and deposed ones that still run.
+    var operators: [OperatorProcess] = []
+    /// When another operator can have the Lease.
+    var leaseFreeAt = 0
+    private var operatorCount = 0
+
+    /// When each of the faults that last for a while ends.
+    var faultEnds: [Fault: Int] = [:]
+    var wallOffset = Duration.zero
+    /// Every version of the record's ConfigMap, oldest first.
+    private(set) var recordHistory: [Object] = []
+    private var decodedRecord: (version: String, record: ClusterRecord?) = ("", nil)
+
+    init(_ seed: Seed, _ options: KubernetesOptions, trace: Trace) {
+        self.options = options
+        stage = Stage(seed, Network.Options(), trace)
+        store.now = { [unowned self] in wallNow }
+        store.onChange = { [unowned self] resource, name, object in
+            objectChanged(resource, name, object)
+        }
+        // Enough for the largest cluster, a recovery's seed and a cordoned node.
+        for _ in 0..<(max(options.replicas, 5) + 3) { addNode() }
+    }
+
+    // MARK: - Time
+
+    var wallNow: Timestamp {
+        Timestamp(seconds: 1_800_000_000).advanced(by: .microseconds(stage.now) + wallOffset)
+    }
+
+    func monotonic(_ time: Int) -> Duration { .seconds(1_000) + .microseconds(time) }
+
+    var clocks: Clocks {
+        Clocks(
+            monotonicNow: { [unowned self] in monotonic(stage.now) },
+            wallNow: { [unowned self] in wallNow }
+        )
+    }
+
+    func isActive(_ fault: Fault) -> Bool { stage.now < (faultEnds[fault] ?? 0) }
+
+    /// Whether a fault that lasts for a while hits the current request.
+    func strikes(_ fault: Fault) -> Bool { isActive(fault) && stage.generator.chance(0.4) }
+
+    func latency() -> Int { stage.generator.within(500...options.slowest) }
+
+    func sleep(_ micros: Int) async { await stagehand.sleep(micros, on: stage) }
+
+    func repeatEvery(_ interval: Int, _ action: @escaping () -> Void) {
+        stage.plan(in: interval) { [unowned self] in
+            action()
+            repeatEvery(interval, action)
+        }
+    }
+
+    func spawnTask(_ body: @escaping @Sendable () async -> Void) {
+        _ = Task(executorPreference: stagehand) { await body() }
+    }
+
+    /// Returns whether the condition came to hold in time.
+    @discardableResult
+    func run(atMost micros: Int, until condition: () -> Bool) -> Bool {
+        stage.run(atMost: micros) {
+            stagehand.drain()
+            return condition()
+        }
+    }
+
+    // MARK: - Starting and ending
+
+    func start() {
+        repeatEvery(500_000) { [unowned self] in tickMembers() }
+        repeatEvery(1_000_000) { [unowned self] in
+            runKubelets()
+            runControlPlane()
+            electOperator()
+        }
+    }
+
+    /// Leaves no task waiting, and no reference cycle.
+    func close() {
+        for process in operators { process.kill("at the end of the run") }
+        stagehand.close()
+        for container in containers { stop(container) }
+    }
+
+    var activeOperator: OperatorProcess? { operators.first { !$0.isDeposed } }
+
+    private func electOperator() {
+        guard activeOperator == nil, stage.now >= leaseFreeAt, !isActive(.apiOutage) else { return }
+        operatorCount += 1
+        let process = OperatorProcess(self, number: operatorCount)
+        operators.append(process)
+        process.start()
+    }
+
+    // MARK: - Objects
+
+    private func objectChanged(_ resource: APIResource, _ name: String, _ object: Object?) {
+        if resource == .configMaps, name == Self.recordName, let object {
+            recordHistory.append(object)
+        }
+        for process in operators { process.cache.send(resource, name, object) }
+    }
+
+    var resource: Object { store.get(.etcdClusters, Self.cluster.name) ?? .null }
+
+    var status: ClusterStatus? {
+        try? JSON.decode(ClusterStatus.self, from: resource["status"].json.utf8)
+    }
+
+    /// The record as the API server has it.
+    var record: ClusterRecord? {
+        guard let object = store.get(.configMaps, Self.recordName) else { return nil }
+        if decodedRecord.version != object.resourceVersion {
+            decodedRecord = (object.resourceVersion, object.clusterRecord)
+        }
+        return decodedRecord.record
+    }
+
+    func volume(of member: String) -> SimulatedVolume? { volumes.last { $0.member == member } }
+
+    func container(of member: String) -> Container? {
+        containers.first { $0.volume.member == member }
+    }
+}

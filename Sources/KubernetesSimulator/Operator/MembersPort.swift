@@ -1,0 +1,147 @@
+import Controller
+import OperatorSimulator
+import Planning
+import SimulationKit
+
+/// The members' etcd API as one operator reaches it.
+struct MembersPort: Members {
+    let process: OperatorProcess
+
+    private var world: KubernetesWorld { process.world }
+
+    // MARK: - Reads
+
+    func look(at urls: [String]) async -> [MemberLook] {
+        await process.delay()
+        return urls.map { examine($0) }
+    }
+
+    func greet(_ urls: [String]) async -> [Probe] { urls.map { examine($0).probe } }
+
+    private func examine(_ url: String) -> MemberLook {
+        guard let member = reachable(url) else {
+            return MemberLook(probe: Probe(.unreachable, message: "no response"))
+        }
+        let leader = world.leader(ofServingVoter: member)
+        let isServing = member.isLearner ? member.leader != 0 : leader != nil
+        var probe = isServing ? Probe(.serving) : Probe(.noLeader, message: "it has no leader")
+        member.describe(in: &probe)
+        guard isServing else { return MemberLook(probe: probe, leaderlessList: listing(member)) }
+        return MemberLook(probe: probe, list: leader.map { listing($0) })
+    }
+
+    func list(from url: String) async throws(MemberError) -> MemberList {
+        await process.delay()
+        return listing(try leader(behind: url))
+    }
+
+    func hash(
+        at revision: Int64,
+        of url: String,
+        isUnmanaged: Bool
+    ) async throws(MemberError) -> HashComparison.Answer {
+        await process.delay()
+        return try connect(to: url).hashAnswer(at: revision)
+    }
+
+    // MARK: - Mutations
+
+    func addLearner(
+        peerURL: String,
+        through url: String
+    ) async throws(MemberError) -> EtcdMemberID {
+        let leader = try await begin("add \(peerURL)", through: url)
+        let id = try world.addLearner(peerURL: peerURL, on: leader)
+        try respond()
+        return EtcdMemberID(id)
+    }
+
+    func remove(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
+        let leader = try await begin("remove \(id)", through: url)
+        let member = try world.memberToRemove(id, on: leader)
+        world.checker.operatorRemoves(member, from: leader.roster)
+        try world.commit(.remove(member.id), on: leader)
+        try respond()
+    }
+
+    func promote(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
+        let leader = try await begin("promote \(id)", through: url)
+        try world.promote(id, on: leader)
+        try respond()
+    }
+
+    func moveLeader(to id: EtcdMemberID, from url: String) async throws(MemberError) {
+        let leader = try await begin("transfer leadership to \(id)", through: url)
+        let next = try world.transferee(id, of: leader)
+        world.transferLeadership(from: leader, to: next)
+        try respond()
+    }
+
+    func settle(through url: String) async throws(MemberError) {
+        let leader = try await begin("commit an empty entry", through: url)
+        try world.commit(.nothing, on: leader)
+        try respond()
+    }
+
+    func currentRevision(of url: String) async throws(MemberError) -> Int64 {
+        try await settle(through: url)
+        return try world.currentRevision(of: connect(to: url), following: leader(behind: url))
+    }
+
+    // These members raise no alarm, and their databases never fragment.
+
+    func compact(to revision: Int64, through url: String) async throws(MemberError) {
+        throw MemberError(.refused, "compaction is not simulated")
+    }
+
+    func defragment(_ url: String) async throws(MemberError) {
+        throw MemberError(.refused, "defragmentation is not simulated")
+    }
+
+    func disarm(_ alarm: Alarm, through url: String) async throws(MemberError) {
+        throw MemberError(.refused, "alarms are not simulated")
+    }
+
+    func close() async {}
+
+    // MARK: - Connections
+
+    private func reachable(_ url: String) -> Replica? {
+        guard !process.isDead, let found = world.processes.first(where: { $0.clientURL == url }),
+            !world.isBehindPartition(found.data)
+        else { return nil }
+        return found.replica
+    }
+
+    private func connect(to url: String) throws(MemberError) -> Replica {
+        guard let member = reachable(url) else { throw MemberError(.notYet, "no response") }
+        return member
+    }
+
+    private func leader(behind url: String) throws(MemberError) -> Replica {
+        let member = try connect(to: url)
+        guard let found = world.leader(ofServingVoter: member) else {
+            throw MemberError(.notYet, "etcdserver: no leader")
+        }
+        return found
+    }
+
+    /// Returns the leader once a mutation has reached it.
+    private func begin(_ request: String, through url: String) async throws(MemberError) -> Replica
+    {
+        await process.delayMutation()
+        let found = try leader(behind: url)
+        world.note(.message, "\(process.name) asks etcd to \(request)")
+        return found
+    }
+
+    private func respond() throws(MemberError) {
+        if world.strikes(.lostAnswer) { throw MemberError(.unclear, "the response was lost") }
+    }
+
+    private func listing(_ member: Replica) -> MemberList {
+        member.memberList { (entry: Roster.Member) -> String? in
+            entry.name.isEmpty ? nil : "\(entry.url.dropLast(4))2379"
+        }
+    }
+}

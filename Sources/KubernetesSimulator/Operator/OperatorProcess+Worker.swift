@@ -1,0 +1,108 @@
+import Agent
+import Chance
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import OperatorSimulator
+import Planning
+import SimulationKit
+
+extension OperatorProcess {
+    private static let image = "etcd-operator:simulated"
+
+    /// Connects the real worker to the simulated ports, as `Supervisor` does to the real ones.
+    func makeWorker() -> ClusterWorker {
+        let logger = KubernetesWorld.logger
+        let first = cachedResource
+        let store = ConfigMapRecords(
+            resource: first,
+            api: APIPort(process: self),
+            clocks: world.clocks,
+            logger: logger,
+            onRollback: { [self] in noteRollback() }
+        )
+        records = store
+        needsNewWorker = false
+        let runtime = PodRuntime(context: makeContext(), records: store)
+        let executor = Executor(
+            records: store,
+            runtime: runtime,
+            volumes: runtime,
+            members: MembersPort(process: self),
+            programs: ImageStore(image: Self.image),
+            clocks: world.clocks,
+            newUID: { [self] in String(world.stage.generator.next(), radix: 16) },
+            logger: logger
+        )
+        let missesEdits = world.options.bug == .missesSpecEdits
+        let specs = ResourceSpecs(records: store, logger: logger) { [self] () -> Object? in
+            missesEdits ? first : cachedResource
+        }
+        let progress = AsyncStream.makeStream(of: Progress.self).continuation
+        progress.finish()
+        return ClusterWorker(
+            specs: specs,
+            executor: executor,
+            backups: WorkPodBackups(runtime),
+            backupWork: nil,
+            fleet: Fleet(),
+            planner: { [self] seen in decide(seen) },
+            progress: progress,
+            background: { [self] body in runInBackground(body) }
+        )
+    }
+
+    private func makeContext() -> ClusterContext {
+        var context = ClusterContext(
+            name: KubernetesWorld.cluster,
+            api: APIPort(process: self),
+            owner: ["kind": "EtcdCluster", "name": .string(KubernetesWorld.cluster.name)],
+            memberImage: Self.image,
+            pullPolicy: nil,
+            pods: { [self] in cache.all(.pods) },
+            claims: { [self] in cache.all(.claims) },
+            node: { [self] wanted in cache.all(.nodes).first { $0.name == wanted } },
+            annotations: { [self] in cachedAnnotations },
+            clocks: world.clocks,
+            logger: KubernetesWorld.logger
+        )
+        context.connectAgent = { [self] recipient, _, _, _ in
+            AgentPort(process: self, recipient: recipient)
+        }
+        context.sleep = { [self] duration in
+            await world.sleep(Int(duration / Duration.microseconds(1)))
+        }
+        return context
+    }
+
+    private var cachedResource: Object { cache.all(.etcdClusters).first ?? .null }
+
+    private var cachedAnnotations: [String: String] {
+        guard world.options.bug == .trustsSilence else { return cachedResource.annotations }
+        var ids: [String] = []
+        for container in world.containers where container.node.state == .partitioned {
+            guard let replica = container.memberProcess?.replica else { continue }
+            ids.append(String(replica.id, radix: 16))
+        }
+        return [SimulatedUser.lostMembersKey: ids.joined(separator: ",")]
+    }
+
+    private func decide(_ seen: Observation) -> Plan {
+        let plan = Planning.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
+        trace(plan)
+        return plan
+    }
+
+    private func runInBackground(_ body: @escaping @Sendable () async -> Void) {
+        world.spawnTask { [self] in
+            await body()
+            sleeper.ring()
+        }
+    }
+
+    private func noteRollback() {
+        world.stage.count(.rollbackDetected)
+        needsNewWorker = true
+    }
+}

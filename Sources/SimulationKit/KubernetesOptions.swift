@@ -1,0 +1,96 @@
+import Chance
+
+/// How a Kubernetes world behaves.
+package struct KubernetesOptions: Sendable, CustomStringConvertible {
+    /// The initial `spec.replicas`.
+    package var replicas = 3
+    /// Seconds, as in `spec.healing`.
+    package var unhealthyAfter = 20
+    package var replaceAfter = 60
+    package var quorumLossAfter = 30
+    /// The share of rounds in which a follower accepts no entries.
+    package var lag = 0.1
+    /// The longest normal latency of a request, in microseconds.
+    package var slowest = 20_000
+    /// A volume is bound to its first node, and is lost with it.
+    package var hasLocalVolumes = true
+    /// Faults may destroy the data of the last voter that has any.
+    package var mayLoseAllData = false
+    package var bug: KubernetesBug?
+
+    package var description: String {
+        var parts: [String] = [
+            "\(replicas) replicas",
+            "unhealthyAfter \(unhealthyAfter)s",
+            "replaceAfter \(replaceAfter)s",
+            "quorumLoss.after \(quorumLossAfter)s",
+            "follower lag probability \(lag)",
+            "responses within \(slowest)µs",
+            hasLocalVolumes ? "local volumes" : "network volumes",
+        ]
+        if mayLoseAllData { parts.append("all data may be destroyed") }
+        if let bug { parts.append("injected bug \(bug.rawValue)") }
+        return parts.joined(separator: ", ")
+    }
+}
+
+/// Bugs that the Kubernetes world injects at the operator's ports, to test its checkers.
+package enum KubernetesBug: String, Sendable, CaseIterable {
+    /// A member behind a network partition counts as declared lost.
+    case trustsSilence
+    /// A member's PVC is deleted when its Pod is recreated.
+    case replacesClaims
+    /// The PDB allows every eviction.
+    case emptyBudget
+    /// The PDB is not raised before the operator disrupts a voter.
+    case skipsEvictionHold
+    /// A recovery omits the last write of the survivor's snapshot.
+    case truncatesSnapshot
+    /// The operator keeps the first spec that it read.
+    case missesSpecEdits
+
+    /// The faults that expose the bug.
+    fileprivate var faults: [Fault] {
+        switch self {
+        case .trustsSilence: [.nodePartition]
+        case .replacesClaims: [.podDeletion]
+        case .emptyBudget: [.eviction]
+        case .skipsEvictionHold: [.eviction, .settings]
+        case .truncatesSnapshot: [.claimDeletion]
+        case .missesSpecEdits: [.settings]
+        }
+    }
+}
+
+extension Options {
+    mutating func drawKubernetes(_ seed: Seed) {
+        var generator = seed.generator(for: 7)
+        duration = 1_000 * generator.within(90...360)
+        kubernetes.replicas = generator.pick([1, 2, 3, 3, 3, 3, 3, 5])
+        kubernetes.unhealthyAfter = generator.pick([5, 20])
+        kubernetes.replaceAfter = kubernetes.unhealthyAfter + generator.pick([10, 60])
+        kubernetes.quorumLossAfter = generator.pick([1, 5, 30])
+        kubernetes.lag = generator.pick([0, 0.1, 0.4])
+        kubernetes.slowest = generator.pick([2_000, 20_000, 100_000])
+        kubernetes.hasLocalVolumes = generator.chance(0.5)
+        kubernetes.mayLoseAllData = generator.chance(0.1)
+        faults = FaultRates()
+        for fault in Fault.ofKubernetes {
+            let isOn = generator.chance(0.35)
+            let interval = generator.pick([20_000, 60_000, 120_000])
+            if isOn { faults[fault] = interval }
+        }
+        // It needs an unreachable node, and so would hardly ever happen at its own rate.
+        if faults[.forceDeletion] > 0 {
+            faults[.forceDeletion] = 20_000
+            faults[.nodePartition] = 60_000
+        }
+    }
+
+    /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.
+    mutating func inject(_ bug: KubernetesBug) {
+        kubernetes.bug = bug
+        faults = FaultRates()
+        for fault in bug.faults { faults[fault] = 20_000 }
+    }
+}

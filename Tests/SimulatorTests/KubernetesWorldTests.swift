@@ -1,0 +1,62 @@
+import Foundation
+import TestKit
+import Testing
+
+/// The Kubernetes world finds nothing in the real operator, and finds each injected bug.
+@Suite(.serialized) struct KubernetesWorldTests {
+    private static let checkers = [
+        "no two incarnations acknowledge writes", "no needed PVC is deleted",
+        "voluntary disruption keeps quorum", "no acknowledged write is lost", "convergence",
+    ]
+
+    /// `KUBERNETES_SEEDS=n` runs so many.
+    @Test func `the operator breaks no rule in a fixed batch of seeds`() async throws {
+        let count = environment("KUBERNETES_SEEDS") ?? "20"
+        let summary = try await expectNoViolation(["--first", "1", "--seeds", count])
+        guard summary.seeds >= 20 else { return }
+        for counter in ["stepBootstrapped", "stepMemberPromoted", "stepRolledOut", "podEvicted"] {
+            let reached: Int = summary.occasions[counter] ?? 0
+            #expect(reached > 0, "\(counter)")
+        }
+    }
+
+    /// `FRESH_KUBERNETES_SEEDS=n` runs so many.
+    @Test(.enabled(if: Fuzz.fresh != nil))
+    func `the operator breaks no rule in a batch of fresh seeds`() async throws {
+        let first = try #require(Fuzz.fresh).value
+        let count = environment("FRESH_KUBERNETES_SEEDS") ?? "6"
+        _ = try await expectNoViolation(["--first", "\(first)", "--seeds", count])
+    }
+
+    /// The other checkers are ignored, since they might notice the bug first.
+    @Test(
+        arguments: [
+            ("trustsSilence", "no two incarnations acknowledge writes"),
+            ("replacesClaims", "no needed PVC is deleted"),
+            ("emptyBudget", "voluntary disruption keeps quorum"),
+            ("skipsEvictionHold", "voluntary disruption keeps quorum"),
+            ("truncatesSnapshot", "no acknowledged write is lost"),
+            ("missesSpecEdits", "convergence"),
+        ] as [(String, String)]
+    )
+    func `an injected bug is found by its checker`(bug: String, checker: String) async throws {
+        var arguments = ["--world", "kubernetes", "--bug", bug, "--members", "3"]
+        arguments += ["--seeds", "40", "--no-shrink"]
+        for other in Self.checkers where other != checker { arguments += ["--ignore", other] }
+        let run = try await SimulateProgram.run(arguments)
+        #expect(run.status == 1)
+        let found = try #require(run.summary.violations.first)
+        #expect(found.checker == checker, "\(found.text)")
+    }
+
+    private func expectNoViolation(_ arguments: [String]) async throws -> SimulateProgram.Summary {
+        let world = ["--world", "kubernetes", "--jobs", "2", "--keep-going"]
+        let run = try await SimulateProgram.run(arguments + world)
+        for violation in run.summary.violations {
+            Issue.record("\(violation.checker): \(violation.text)\nreplay: \(violation.replay)")
+        }
+        #expect(run.status == 0)
+        #expect(run.summary.seeds > 0)
+        return run.summary
+    }
+}
