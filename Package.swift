@@ -182,10 +182,20 @@ let package = Package(
                 logging,
             ]
         ),
-        .target(name: "KubernetesSimulator"),
+        .target(
+            name: "KubernetesSimulator",
+            dependencies: [
+                "Agent", "Chance", "ClusterAPI", "Controller", "KubernetesAPI", "KubernetesRuntime",
+                "Machine", "OperatorSimulator", "Planning", "SimulationKit", "Storage",
+                "StorageDoubles", logging,
+            ]
+        ),
         .target(
             name: "Simulator",
-            dependencies: ["SimulationKit", "StoreSimulator", "OperatorSimulator", "Chance"]
+            dependencies: [
+                "SimulationKit", "StoreSimulator", "OperatorSimulator", "Chance",
+                "KubernetesSimulator",
+            ]
         ),
         .target(
             name: "KubernetesRuntime",
