@@ -40,6 +40,7 @@ let package = Package(
         .target(name: "Checksum"),
         .target(name: "EditDistance"),
         .target(name: "Hex"),
+        .target(name: "Prometheus"),
         .target(name: "ProtobufWire"),
         .target(name: "Raft", dependencies: ["ProtobufWire"]),
         .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),

@@ -1,7 +1,7 @@
 package import ClusterAPI
+import Prometheus
 
-/// What the operator knows of its clusters, as Prometheus reads it
-/// (https://prometheus.io/docs/instrumenting/exposition_formats/).
+/// What the operator knows of its clusters, as Prometheus reads it.
 package enum ClusterMetrics {
     /// A fact of which each cluster has a number, or several with labels of their own.
     private struct Metric: Sendable {
@@ -22,7 +22,7 @@ package enum ClusterMetrics {
     }
 
     private struct Sample {
-        var labels = ""
+        var labels: Exposition.Labels = []
         let value: Int64
     }
 
@@ -37,48 +37,35 @@ package enum ClusterMetrics {
         at now: Timestamp,
         isManaged: Bool
     ) -> String {
-        let heading = """
-            # HELP etcd_operator_up Whether an operator is managing the clusters (1) or not (0).
-            # TYPE etcd_operator_up gauge
-            etcd_operator_up \(isManaged ? 1 : 0)
-
-            """
-        let families = all.map { metric in
+        var out = Exposition()
+        out.flag(
+            "etcd_operator_up",
+            isManaged,
+            "Whether an operator is managing the clusters (1) or not (0)."
+        )
+        out.begin(
+            "etcd_operator_spec_file_rejected",
+            .gauge,
+            "Present while the operator rejects the spec file; always 1."
+        )
+        for file in Set(rejectedFiles).sorted() { out.add(1, [("file", visible(file))]) }
+        for metric in all {
             let name = "etcd_operator_\(metric.name)"
-            let lines = clusters.flatMap { cluster in
-                // Namespaces and cluster names are DNS labels, so they need no escaping.
-                let owner =
-                    "namespace=\"\(cluster.name.namespace)\",cluster=\"\(cluster.name.name)\""
-                guard let status = cluster.status else { return [String]() }
-                let samples = metric.samples(Seen(cluster: cluster, status: status, now: now))
-                return samples.map { "\(name){\(owner)\($0.labels)} \($0.value)\n" }
-            }
-            let kind = name.hasSuffix("_total") ? "counter" : "gauge"
-            return "# HELP \(name) \(metric.help)\n# TYPE \(name) \(kind)\n\(lines.joined())"
-        }
-        return heading + family(ofRejected: rejectedFiles) + families.joined()
-    }
-
-    private static func family(ofRejected files: [String]) -> String {
-        let name = "etcd_operator_spec_file_rejected"
-        let help = "Present while the operator rejects the spec file; always 1."
-        let lines = Set(files).sorted().map { "\(name){file=\"\(escaped($0))\"} 1\n" }
-        return "# HELP \(name) \(help)\n# TYPE \(name) gauge\n\(lines.joined())"
-    }
-
-    /// The exposition format has escapes only for backslashes, quotes and line feeds, so other
-    /// control characters become visible text first.
-    private static func escaped(_ label: String) -> String {
-        var text = ""
-        for scalar in label.escapingControls(keepingLayout: true).unicodeScalars {
-            switch scalar {
-            case "\\": text += "\\\\"
-            case "\"": text += "\\\""
-            case "\n": text += "\\n"
-            default: text.unicodeScalars.append(scalar)
+            out.begin(name, name.hasSuffix("_total") ? .counter : .gauge, metric.help)
+            for cluster in clusters {
+                guard let status = cluster.status else { continue }
+                let owner = [("namespace", cluster.name.namespace), ("cluster", cluster.name.name)]
+                for sample in metric.samples(Seen(cluster: cluster, status: status, now: now)) {
+                    out.add(sample.value, owner + sample.labels)
+                }
             }
         }
-        return text
+        return out.text
+    }
+
+    /// The exposition format has no escapes for control characters other than line feeds.
+    private static func visible(_ label: String) -> String {
+        label.escapingControls(keepingLayout: true)
     }
 
     private static let all = overview + backups + losses + drills
@@ -103,7 +90,7 @@ package enum ClusterMetrics {
             $0.status.conditions.map { condition in
                 let status = condition.status.rawValue
                 return Sample(
-                    labels: ",type=\"\(condition.type.rawValue)\",status=\"\(status)\"",
+                    labels: [("type", condition.type.rawValue), ("status", status)],
                     value: 1
                 )
             }
@@ -112,14 +99,14 @@ package enum ClusterMetrics {
             $0.status.members.map { member in
                 let isHealthy = member.health == .healthy
                 return Sample(
-                    labels: ",member=\"\(escaped(member.name))\"",
+                    labels: [("member", visible(member.name))],
                     value: isHealthy ? 1 : 0
                 )
             }
         },
         Metric("member_restarts_total", "Number of times the member was restarted.") {
             $0.status.members.map {
-                Sample(labels: ",member=\"\(escaped($0.name))\"", value: Int64($0.restarts))
+                Sample(labels: [("member", visible($0.name))], value: Int64($0.restarts))
             }
         },
         Metric("revision", "Latest revision of the key-value store.") { one($0.status.revision) },

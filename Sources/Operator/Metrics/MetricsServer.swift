@@ -5,6 +5,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Planning
+import Prometheus
 import Synchronization
 
 /// Where an operator tells of its clusters over HTTP.
@@ -109,7 +110,7 @@ struct MetricsServer {
                 guard case .end = part, let request else { continue }
                 let (status, text) = await answer(to: request)
                 let headers: HTTPHeaders = [
-                    "Content-Type": "text/plain; version=0.0.4; charset=utf-8",
+                    "Content-Type": Exposition.contentType,
                     "Content-Length": "\(text.utf8.count)",
                 ]
                 let head = HTTPResponseHead(
