@@ -43,6 +43,7 @@ extension Keyspace {
         else { return .waiting }
         let slice = index.compact(at: work.revision, from: work.next, limit: compactionBatchLimit)
         pending.delete(slice.dead)
+        counters.compactedRevisions += slice.dead.count
         if let next = slice.next {
             work.next = next
             compaction = work

@@ -16,6 +16,7 @@ extension Keyspace {
     /// - Parameter current: The revision to take as the newest; within a transaction that has
     ///   changed something, the one that it makes.
     func rows(_ request: RangeRequest, current: Int64) throws(EtcdError) -> RangeRows {
+        counters.ranges += 1
         guard !request.rangeEnd.isEmpty || request.countOnly else {
             return try single(request, current: current)
         }

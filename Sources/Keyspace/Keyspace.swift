@@ -16,6 +16,7 @@ package final class Keyspace {
     var buckets: SmallBuckets
     var pending = PendingWrites()
     var compaction: Compaction?
+    package var counters = KeyspaceCounters()
     /// Keys and rows that one step of a compaction looks at, at least 1.
     package var compactionBatchLimit = 1_000
     /// Whether the owner makes a checksum at each compaction; see `compactionToHash`.

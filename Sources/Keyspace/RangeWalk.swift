@@ -22,6 +22,7 @@ package struct RangeWalk {
 
     /// Fails for a revision that is compacted, or that is not there yet.
     package init(_ request: RangeRequest, _ keyspace: Keyspace) throws(EtcdError) {
+        keyspace.counters.ranges += 1
         try self.init(request, keyspace, current: keyspace.revision)
     }
 

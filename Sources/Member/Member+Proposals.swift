@@ -99,15 +99,15 @@ extension Member {
 
     /// Fails the pending proposals that were made with `asLeader`.
     func withdrawLeaderProposals() {
-        for waiter in waiters.takeLeaders() { waiter.reply(.failure(.leaderChanged)) }
+        for waiter in waiters.takeLeaders() { fail(waiter, with: .leaderChanged) }
     }
 
     /// Ends the waiting of those whose time is up.
     func expireRequests() {
         for waiter in waiters.takeExpired(at: now) {
-            waiter.reply(.failure(timeoutError(since: waiter.since)))
+            fail(waiter, with: timeoutError(since: waiter.since))
         }
-        for reader in reads.takeExpired(at: now) { reader.reply(.timeout) }
+        for reader in reads.takeExpired(at: now) { fail(reader, with: .timeout) }
     }
 
     /// The error of etcd for a proposal that waited in vain: it says why, where that is known.

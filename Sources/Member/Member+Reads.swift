@@ -36,6 +36,7 @@ extension Member {
     func repeatReadRound() {
         let patience = configuration.ticks(milliseconds: 500)
         guard let context = reads.takeRepeat(at: now, after: patience) else { return }
+        counters.slowReadIndexes += 1
         raft.readIndex(context: context)
     }
 

@@ -48,8 +48,8 @@ extension Member {
 
     /// Fails all pending requests before the member is reopened. Proposals may still be applied.
     package func abandon() {
-        for waiter in waiters.takeAll() { waiter.reply(.failure(.timeout)) }
-        for reader in reads.takeAll() { reader.reply(.leaderChanged) }
+        for waiter in waiters.takeAll() { fail(waiter, with: .timeout) }
+        for reader in reads.takeAll() { fail(reader, with: .leaderChanged) }
         leases.abandon()
     }
 

@@ -77,8 +77,9 @@ extension Member {
             return
         }
         leaderSince = now
+        counters.leaderChanges += 1
         upkeep.leaderChanged()
-        for reader in reads.takeRound() { reader.reply(.leaderChanged) }
+        for reader in reads.takeRound() { fail(reader, with: .leaderChanged) }
         logger.info(
             state.role == .leader ? "became leader" : "following leader",
             metadata: ["leader": "\(state.leader)", "term": "\(term)"]

@@ -76,6 +76,8 @@ package final class Member {
     /// The last entry whose effect is durable in the backend.
     var durableAppliedIndex: LogIndex
 
+    package internal(set) var counters = MemberCounters()
+
     /// What the next turn gives to the shell.
     var output = Turn()
 

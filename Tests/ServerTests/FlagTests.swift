@@ -142,7 +142,7 @@ import Testing
     @Test(
         arguments: [
             "--logger=zap", "--max-wals=5", "--backend-batch-limit=0",
-            "--compaction-sleep-interval=1s", "--metrics=extensive",
+            "--compaction-sleep-interval=1s",
         ]
     )
     func `names without effect are taken and listed`(argument: String) throws {

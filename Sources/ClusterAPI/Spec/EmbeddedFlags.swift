@@ -13,7 +13,7 @@ package enum EmbeddedFlags {
         "experimental-backend-bbolt-freelist-type", "experimental-enable-v2v3",
         "experimental-set-member-localaddr", "experimental-txn-mode-write-with-shared-buffer",
         "local-address", "log-package-levels", "logger",
-        "max-snapshots", "max-wals", "metrics", "proxy-dial-timeout", "proxy-failure-wait",
+        "max-snapshots", "max-wals", "proxy-dial-timeout", "proxy-failure-wait",
         "proxy-read-timeout", "proxy-refresh-interval", "proxy-write-timeout", "raft-read-timeout",
         "raft-write-timeout", "set-member-localaddr", "socket-reuse-address", "v2-deprecation",
         "client-cert-file", "client-key-file",

@@ -27,10 +27,12 @@ package final class UnaryCall: ServerCall {
     /// Answers with a message and status OK.
     package func respond(_ message: ByteBuffer, trailers: Metadata = [:]) {
         guard !isOver else { return }
+        metrics?.sent(message)
         guard let connection else {
             local?.enqueue(message)
             return self.end(.ok, trailers)
         }
+        metrics?.finished(self, .ok)
         onCancel = nil
         connection.enqueue(message, self)
         let end =

@@ -30,6 +30,9 @@ package class ServerCall {
     final var heldBytes = 0
     /// What else the call counts there, as long as it lasts.
     final let ownSize: Int
+    /// Set if the method's calls are counted; `startTime` only if they are timed too.
+    final var metrics: MethodMetrics?
+    final var startTime: NIODeadline?
 
     /// About what the objects of a call take, here and in the HTTP/2 session.
     private static let ownSize = 1024
@@ -70,6 +73,7 @@ package class ServerCall {
     /// Sends the status and ends the call, with no more messages than are queued already.
     final func end(_ status: GRPCStatus, _ metadata: Metadata) {
         guard !isOver else { return }
+        metrics?.finished(self, status.code)
         onCancel = nil
         if let connection { return connection.end(self, HeaderList.trailers(status, metadata)) }
         trailers = HeaderList()
@@ -78,6 +82,7 @@ package class ServerCall {
 
     final func cancel() {
         guard !isOver else { return }
+        metrics?.finished(self, .cancelled)
         isCancelled = true
         let call = onCancel
         onCancel = nil

@@ -51,6 +51,7 @@ package final class ServerStream: ServerCall {
     /// `bufferedBytes` and `onWritable`.
     package func send(_ message: ByteBuffer) {
         guard !isOver else { return }
+        metrics?.sent(message)
         if let local { return local.enqueue(message) }
         connection?.enqueue(message, self)
         connection?.resumeSending(self)
@@ -110,7 +111,9 @@ package final class ServerStream: ServerCall {
                 let before = chunk.readableBytes
                 let message = try reader.next(&chunk)
                 consume(before - chunk.readableBytes)
-                if let message { onMessage(message) }
+                guard let message else { continue }
+                metrics?.received(message)
+                onMessage(message)
             }
             settleHeldBytes()
         } catch {

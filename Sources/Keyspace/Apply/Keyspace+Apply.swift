@@ -80,6 +80,8 @@ extension Keyspace {
             previous = index.revision(of: key.span, at: transaction.current).map(record)
             if previous == nil, request.ignoreValue || request.ignoreLease { throw .keyNotFound }
         }
+        counters.puts += 1
+        counters.putBytes += key.count + request.value.count
         let revision = transaction.next
         let history = index.put(key.span, revision)
         let lease = request.ignoreLease ? previous?.lease ?? 0 : request.lease
@@ -119,6 +121,7 @@ extension Keyspace {
         _ request: DeleteRangeRequest,
         _ transaction: inout Transaction
     ) -> DeleteRangeResponse {
+        counters.deletes += 1
         let range = KeyRange(key: request.key, rangeEnd: request.rangeEnd)
         let versions = index.versions(range, at: transaction.current)
         var response = DeleteRangeResponse()

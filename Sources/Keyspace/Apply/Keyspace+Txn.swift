@@ -15,6 +15,7 @@ extension Keyspace {
         _ request: TxnRequest,
         _ transaction: inout Transaction
     ) throws(EtcdError) -> TxnResponse {
+        counters.transactions += 1
         let choice = choose(request)
         try check(request, choice)
         var response = try execute(request, choice, &transaction)
@@ -96,6 +97,7 @@ extension Keyspace {
     // MARK: Comparisons
 
     private func holds(_ compare: Compare) -> Bool {
+        counters.ranges += 1
         let range = KeyRange(key: compare.key, rangeEnd: compare.rangeEnd)
         var found = false
         var holds = true

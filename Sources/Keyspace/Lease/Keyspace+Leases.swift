@@ -16,6 +16,7 @@ extension Keyspace {
         guard leases[id] == nil else { throw .leaseExist }
         let lease = Lease(id: id, grantedTTL: max(request.ttl, leaseRules.minimumTTL))
         leases.insert(lease)
+        counters.leasesGranted += 1
         pending.write(.lease, id.rowKey, lease.row)
         var response = LeaseGrantResponse()
         response.header.revision = revision
@@ -33,6 +34,8 @@ extension Keyspace {
         let id = LeaseID(request.id)
         guard let lease = leases[id] else { throw .leaseNotFound }
         for key in lease.sortedKeys { delete(key[...], &transaction) }
+        counters.deletes += lease.keys.count
+        counters.leasesRevoked += 1
         leases.remove(id)
         pending.write(.lease, id.rowKey, nil)
         var response = LeaseRevokeResponse()

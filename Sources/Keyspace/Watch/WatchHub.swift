@@ -35,6 +35,7 @@ package final class WatchHub {
     /// The sets of watchers that the transaction or slice at hand concerns.
     var concerned: [WatcherSet] = []
     var eventsNumber: UInt64 = 0
+    private(set) var eventCount = 0
     private var replies: [WatchReply] = []
     private var queuedBytes = 0
 
@@ -119,6 +120,7 @@ package final class WatchHub {
             content: content,
             mayFragment: mayFragment
         )
+        if case .events(let events) = content { eventCount += events.list.count }
         stream.queuedBytes += reply.size
         queuedBytes += reply.size
         replies.append(reply)

@@ -64,6 +64,7 @@ final class LeaseManager {
         }
         guard lease.remainingTTL > 0 || lessor.isBeingCheckpointed(id) else {
             lessor.renew(id)
+            member.counters.leasesRenewed += 1
             return reply(.renewed(ttl: lease.grantedTTL))
         }
         // Clear the checkpoint first, or the next leader would grant only the checkpointed TTL.
@@ -148,6 +149,7 @@ final class LeaseManager {
         pendingRevocations += 1
         member.propose(request, asLeader: true) { [weak self] result in
             self?.pendingRevocations -= 1
+            if case .success = result { self?.member.counters.leasesExpired += 1 }
             guard case .failure(let error) = result, error != .leaseNotFound else { return }
             self?.member.logger.warning(
                 "failed to revoke expired lease",

@@ -3,24 +3,33 @@ import Keyspace
 import Member
 import NIOHTTP1
 
-/// What a member answers to HTTP/1.1 on its client port: whether it is well, and its version.
+/// What a member answers to HTTP/1.1 on its client port: its health, version and metrics.
 ///
 /// `/health` is etcd's JSON; `/livez` and `/readyz` are 3.6's plain texts. A member is live when
 /// it can read its own state, and ready when it is a voter and a linearizable read succeeds.
 final class HealthEndpoints {
     private let loop: MemberLoop
     private let announced: AnnouncedVersion
+    private let metrics: MetricsEndpoint
 
-    init(loop: MemberLoop, announced: AnnouncedVersion) {
+    init(loop: MemberLoop, announced: AnnouncedVersion, metrics: MetricsEndpoint) {
         self.loop = loop
         self.announced = announced
+        self.metrics = metrics
     }
 
     func answer(_ head: HTTPRequestHead, _ reply: @escaping (HTTPAnswer) -> Void) {
         let parts = head.uri.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
         let query = Query(parts.count > 1 ? parts[1] : "")
         switch parts[0] {
-        case "/health": onGet(head, reply) { self.health(query, reply) }
+        case "/health":
+            onGet(head, reply) {
+                self.health(query) { answer in
+                    self.metrics.noteHealth(answer)
+                    reply(answer)
+                }
+            }
+        case "/metrics": onGet(head, reply) { reply(self.metrics.answer()) }
         case "/version":
             onGet(head, reply) {
                 reply(.json(VersionDocument.text(self.announced, self.loop.member)))

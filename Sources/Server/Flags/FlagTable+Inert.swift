@@ -10,7 +10,6 @@ extension FlagTable {
             ("backend-batch-limit", .signed, "0"),
             ("auth-token-ttl", .unsigned, "300"),
             ("bcrypt-cost", .unsigned, "10"),
-            ("metrics", .text, "basic"),
             // etcd's gateway dials its own client port with these; ours calls in process.
             ("client-cert-file", .text, ""),
             ("client-key-file", .text, ""),

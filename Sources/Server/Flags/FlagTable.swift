@@ -263,6 +263,7 @@ package enum FlagTable {
             "Log level: debug, info, warn, error, panic or fatal."
         ),
         Flag("log-format", .oneOf(["json", "console"]), "json", "Log format: json or console."),
+        Flag("metrics", .text, "basic", "Set to extensive to add histograms of gRPC latency."),
     ]
 
     /// The first flag whose name is close to a mistyped one, or nil when none is close.

@@ -49,6 +49,8 @@ package struct Settings: Sendable {
     package var compactHashCheckNanoseconds: Int64
     package var strictReconfigCheck: Bool
     package var maxLearners: Int
+    /// Whether gRPC calls are timed.
+    var hasExtensiveMetrics: Bool
     package var leaseCheckpoint: Bool
     package var leaseCheckpointPersist: Bool
 
@@ -119,6 +121,7 @@ extension Settings {
         compactHashCheckNanoseconds = FlagValue.nanoseconds(compactTime) ?? 0
         strictReconfigCheck = flags.isOn("strict-reconfig-check")
         maxLearners = try flags.count(ofBothNames: "max-learners")
+        hasExtensiveMetrics = flags.value("metrics") == "extensive"
 
         leaseCheckpoint = gates.isOn("LeaseCheckpoint")
         leaseCheckpointPersist = gates.isOn("LeaseCheckpointPersist")

@@ -1,13 +1,16 @@
 import Keyspace
+import NIOCore
 import NIOPosix
 
 /// The thread on which batches are committed, one after the other, and files defragmented.
 final class BackendThread: Sendable {
     private let pool = NIOThreadPool(numberOfThreads: 1)
     let backend: any Backend
+    let timings: DiskTimings
 
-    init(_ backend: any Backend) {
+    init(_ backend: any Backend, timings: DiskTimings) {
         self.backend = backend
+        self.timings = timings
         pool.start()
     }
 
@@ -18,7 +21,10 @@ final class BackendThread: Sendable {
     ) {
         pool.submit { state in
             guard state == .active else { return }
-            done(Result { () throws(BackendError) in try self.backend.commit(batch) })
+            let start = NIODeadline.now()
+            let result = Result { () throws(BackendError) in try self.backend.commit(batch) }
+            self.timings.commits.observe(start.secondsAgo)
+            done(result)
         }
     }
 
@@ -26,7 +32,10 @@ final class BackendThread: Sendable {
     func copy(done: @escaping @Sendable (Result<Void, BackendError>) -> Void) {
         pool.submit { state in
             guard state == .active else { return }
-            done(Result { () throws(BackendError) in try self.backend.writeCompactCopy() })
+            let start = NIODeadline.now()
+            let result = Result { () throws(BackendError) in try self.backend.writeCompactCopy() }
+            self.timings.defragmentations.observe(start.secondsAgo)
+            done(result)
         }
     }
 

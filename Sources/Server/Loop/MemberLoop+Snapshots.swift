@@ -30,14 +30,18 @@ extension MemberLoop {
             return fail(.backend(error))
         }
         let sender = member
+        let finish = link.metrics.snapshotsSent.begin()
         eventLoop.makeFutureWithTask { try await transfer.run() }
             .assumeIsolated()
             .whenComplete { result in
                 switch result {
-                case .success:
+                case .success(let size):
+                    link.metrics.bytesSent += Int(size)
+                    finish(true)
                     self.logger.info("sent database snapshot", metadata: ["to": "\(peer)"])
                     sender.snapshotSent(to: peer, failed: false)
                 case .failure(let error):
+                    finish(false)
                     self.logger.warning(
                         "failed to send database snapshot",
                         metadata: ["to": "\(peer)", "why": "\(error)"]

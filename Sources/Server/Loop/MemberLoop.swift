@@ -37,6 +37,9 @@ final class MemberLoop {
     private var hasPostponedTick = false
     /// Left out since the last tick.
     private var missedTicks = 0
+    private(set) var lateHeartbeats = 0
+    /// Turns that applied entries and took over 100 ms, etcd's threshold.
+    private(set) var slowApplies = 0
     private var backendTimer: Scheduled<Void>?
     var isBackendDue = false
     /// Requests and messages since the last turn: what would have to wait for an inline sync.
@@ -173,6 +176,7 @@ final class MemberLoop {
         guard !isIdle else { return }
         // Heartbeats need no answer from the disk.
         if message.kind != .heartbeat && message.kind != .heartbeatResponse { inputs += 1 }
+        transport.metrics[message.from.member]?.bytesReceived += message.encodedSize
         member.receive(message)
         wake()
     }
@@ -242,6 +246,7 @@ final class MemberLoop {
                 "event loop stalled; skipping missed ticks",
                 metadata: ["milliseconds": "\(delay.nanoseconds / 1_000_000)"]
             )
+            if member.isLeader { lateHeartbeats += 1 }
             hasPostponedTick = true
             nextTick = now + .milliseconds(1)
             return scheduleTick()
@@ -283,7 +288,9 @@ final class MemberLoop {
         while true {
             let due = isBackendDue && !isCommitting
             if due { isBackendDue = false }
+            let (start, applied) = (NIODeadline.now(), member.appliedIndex)
             let turn = member.turn(backendDue: due)
+            if member.appliedIndex > applied, start.secondsAgo > 0.1 { slowApplies += 1 }
             if let index = turn.lostUpTo { return fail(.lostEntries(upTo: index)) }
             if !turn.changes.isEmpty { onChanges?(turn.changes) }
             if turn.membershipChanged {
@@ -403,7 +410,9 @@ final class MemberLoop {
         isBackendDue = false
         guard !isStopped else { return }
         do throws(Fatal) {
+            let former = member
             replica = try installer.openReplica()
+            member.inheritCounters(from: former)
         } catch {
             return fail(error)
         }

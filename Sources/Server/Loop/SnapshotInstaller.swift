@@ -15,7 +15,7 @@ final class SnapshotInstaller {
     private(set) var closing: EventLoopFuture<Void>?
     private var isReceiving = false
     /// Raft has accepted the snapshot, and the old replica is not closed yet.
-    private var isInstalling = false
+    private(set) var isInstalling = false
 
     init(openReplica: @escaping () throws(Fatal) -> Replica) {
         self.openReplica = openReplica

@@ -1,5 +1,6 @@
 import EtcdProto
 import NIOCore
+import Prometheus
 import Raft
 
 /// The way to one peer: two streams that the peer has opened to us, and posts when they are
@@ -17,22 +18,27 @@ final class PeerLink {
     private let poster: Poster
     private var wasConnected = false
     private let events: PeerEvents
+    let metrics: PeerMetrics
+    private var nextProbe = NIODeadline.distantPast
 
     init(
         id: MemberID,
         addresses: PeerAddresses,
         isRemote: Bool,
         context: PeerContext,
-        events: PeerEvents
+        events: PeerEvents,
+        metrics: PeerMetrics
     ) {
         self.id = id
         self.addresses = addresses
         self.isRemote = isRemote
         self.events = events
+        self.metrics = metrics
         poster = Poster(
             peer: id,
             addresses: addresses,
             context: context,
+            metrics: metrics,
             events.unreachable
         )
         if !isRemote {
@@ -53,18 +59,21 @@ final class PeerLink {
         for kind in StreamKind.allCases { writers[kind]?.close() }
         writers = [:]
         poster.stop()
+        metrics.isConnected = false
     }
 
     func send(_ message: Message) {
         let isSent: Bool
-        if message.kind == .append, let writer = writers[.msgApp] {
+        let appends = message.kind == .append ? writers[.msgApp] : nil
+        if let writer = appends ?? writers[.message] {
             isSent = writer.write(message)
-        } else if let writer = writers[.message] {
-            isSent = writer.write(message)
+            if isSent { metrics.bytesSent += message.encodedSize }
         } else {
             isSent = poster.post(message)
         }
-        if !isSent { events.unreachable(id) }
+        guard !isSent else { return }
+        metrics.sendFailures += 1
+        events.unreachable(id)
     }
 
     /// Sends what `send` has gathered: one write for each stream.
@@ -92,9 +101,23 @@ final class PeerLink {
         for reader in readers { reader.checkSilence() }
     }
 
+    /// Measures the round-trip time every few seconds, before etcd closes an idle connection. A
+    /// failed probe has no time; the streams detect that the peer is gone.
+    func probe(with client: PeerClient) {
+        let start = NIODeadline.now()
+        guard isConnected, start >= nextProbe, let place = addresses.current else { return }
+        nextProbe = start + .seconds(3)
+        let request = PeerRequest(path: "/raft/probing", keepsConnection: true)
+        client.ask(request, at: place) { [metrics] result in
+            if case .success = result { metrics.roundTrips.observe(start.secondsAgo) }
+        }
+    }
+
     private func connectionMayHaveChanged() {
         guard isConnected != wasConnected else { return }
         wasConnected = isConnected
+        metrics.isConnected = isConnected
+        if !isConnected { metrics.disconnections += 1 }
         events.connection(id, isConnected)
     }
 

@@ -13,6 +13,8 @@ final class PeerTransport {
     let client: PeerClient
     private var links: [MemberID: PeerLink] = [:]
     private var nextBeat: Scheduled<Void>?
+    /// One entry for each link. It is kept when a link is replaced, as when a remote joins.
+    private(set) var metrics: [MemberID: PeerMetrics] = [:]
 
     /// Strangers of this cluster that said where they listen; etcd keeps them without a bound.
     private static let maxRemotes = 64
@@ -31,7 +33,10 @@ final class PeerTransport {
         nextBeat = context.eventLoop.assumeIsolated().scheduleTask(
             in: PeerContext.heartbeatInterval
         ) {
-            for link in self.links.values { link.beat() }
+            for link in self.links.values {
+                link.beat()
+                link.probe(with: self.client)
+            }
             self.start()
         }
     }
@@ -56,6 +61,7 @@ final class PeerTransport {
         for member in members where links[member.id] == nil {
             add(member.id, member.peerURLs, isRemote: false)
         }
+        metrics = metrics.filter { links[$0.key] != nil }
     }
 
     /// Remembers where a stranger of this cluster can be answered: a member that joined while this
@@ -72,9 +78,11 @@ final class PeerTransport {
             addresses: PeerAddresses(urls: urls),
             isRemote: isRemote,
             context: context,
-            events: events
+            events: events,
+            metrics: metrics[id] ?? PeerMetrics()
         )
         links[id] = link
+        metrics[id] = link.metrics
         link.start()
     }
 

@@ -9,6 +9,7 @@ final class Poster {
     private let peer: MemberID
     private let addresses: PeerAddresses
     private let context: PeerContext
+    private let metrics: PeerMetrics
     private let onUnreachable: (MemberID) -> Void
     private var queue = CircularBuffer<[UInt8]>()
     private var connection: PosterHandler?
@@ -21,12 +22,17 @@ final class Poster {
         peer: MemberID,
         addresses: PeerAddresses,
         context: PeerContext,
+        metrics: PeerMetrics,
         _ onUnreachable: @escaping (MemberID) -> Void
     ) {
         self.peer = peer
         self.addresses = addresses
         self.context = context
-        self.onUnreachable = onUnreachable
+        self.metrics = metrics
+        self.onUnreachable = { peer in
+            metrics.sendFailures += 1
+            onUnreachable(peer)
+        }
     }
 
     /// Queues a message; false when it must be dropped.
@@ -45,7 +51,9 @@ final class Poster {
 
     /// The next message to send, if one waits.
     func next() -> [UInt8]? {
-        queue.popFirst()
+        guard let body = queue.popFirst() else { return nil }
+        metrics.bytesSent += body.count
+        return body
     }
 
     func request(_ body: [UInt8], at place: PeerAddresses.Place) -> HTTPRequestHead {

@@ -15,6 +15,8 @@ final class SnapshotReceiver {
     private let file: any DiskFile
     private var gathered = ByteBuffer()
     private var message: Message?
+    /// Set while a snapshot that the member needs is in transfer.
+    private var onFinish: ((Bool) -> Void)?
     private var offset: Int64 = 0
     private var isWriting = false
     private var failure: HTTPAnswer?
@@ -51,7 +53,17 @@ final class SnapshotReceiver {
     /// The connection has gone, or the request was answered.
     func close() {
         isOver = true
+        recordEnd(isSuccess: false)
         releaseIfDone()
+    }
+
+    private var senderMetrics: PeerMetrics? {
+        message.flatMap { loop.transport.metrics[$0.from.member] }
+    }
+
+    private func recordEnd(isSuccess: Bool) {
+        onFinish?(isSuccess)
+        onFinish = nil
     }
 
     /// Makes room for another snapshot, but not while this one is still being written or loaded.
@@ -80,7 +92,8 @@ final class SnapshotReceiver {
             else { return fail(.badRequest, "expected a snapshot for this member") }
             self.message = message
             // What is of no use need not be sent; etcd takes it all and drops it then.
-            if !loop.member.isNews(message) { fail(.noContent, "") }
+            guard loop.member.isNews(message) else { return fail(.noContent, "") }
+            onFinish = senderMetrics?.snapshotsReceived.begin()
         } catch {
             fail(.badRequest, "error unmarshalling raft message")
         }
@@ -100,6 +113,7 @@ final class SnapshotReceiver {
             gathered.clear()
             let (file, offset) = (file, offset)
             self.offset += Int64(bytes.count)
+            senderMetrics?.bytesReceived += bytes.count
             work({ try file.write(bytes, at: offset) }) { _ in
                 self.onReadable?()
                 self.writeNext()
@@ -112,6 +126,7 @@ final class SnapshotReceiver {
 
     private func install(_ reply: @escaping (HTTPAnswer) -> Void) {
         func answer() {
+            recordEnd(isSuccess: failure == nil)
             reply(failure ?? HTTPAnswer(.noContent, loop.transport.identity.answerHeaders))
             close()
         }

@@ -33,27 +33,23 @@ struct SnapshotTransfer: Sendable {
     /// A peer that takes nothing for so long, or needs so long for an answer, is given up.
     private static let patience = TimeAmount.seconds(30)
 
-    /// Returns when the peer has taken the snapshot.
-    func run() async throws {
+    /// Returns the size of the snapshot once the peer has taken it.
+    func run() async throws -> Int64 {
         let pool = NIOThreadPool.singleton
         let file = try await pool.runIfActive {
             try spool.createOutgoing(databaseSize: databaseSize)
         }
-        do {
-            let (summary, members) = try await pool.runIfActive {
-                defer { view.close() }
-                // etcd 3.5 knows of members from the message alone, so it has to fit the rows.
-                return (
-                    try SnapshotFile.write(view, to: file),
-                    try Membership(restoring: view).v2Store
-                )
-            }
-            try await post(file, summary, members)
-        } catch {
-            spool.discard(file)
-            throw error
+        defer { spool.discard(file) }
+        let (summary, members) = try await pool.runIfActive {
+            defer { view.close() }
+            // etcd 3.5 knows of members from the message alone, so it has to fit the rows.
+            return (
+                try SnapshotFile.write(view, to: file),
+                try Membership(restoring: view).v2Store
+            )
         }
-        spool.discard(file)
+        try await post(file, summary, members)
+        return summary.size
     }
 
     private func post(

@@ -33,6 +33,7 @@ final class SnapshotSending {
     /// One of the few places, until its file is gone.
     private var hasPlace = false
     private var timer: Scheduled<Void>?
+    private let startTime = NIODeadline.now()
 
     /// etcd's, in octets.
     private static let messageBytes = 32 << 10
@@ -187,6 +188,7 @@ final class SnapshotSending {
         send(blob: Array(checksum.finalize())[...])
         checksum = SHA256()
         guard !isOver else { return }
+        loop.backend.timings.snapshots.observe(startTime.secondsAgo)
         end()
         stream.finish(.ok)
     }

@@ -35,6 +35,8 @@ final class WatchService {
         name == "Watch" ? calls.streaming(open) : nil
     }
 
+    var statistics: WatchStatistics { hub.statistics }
+
     /// Ends all streams, so that clients look for another member.
     func stop() {
         for session in sessions.values { end(session, ServiceCalls.status(.stopped)) }

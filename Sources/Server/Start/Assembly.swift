@@ -22,6 +22,7 @@ final class Assembly {
         let eventLoop: any EventLoop
         let logger: Logger
         let onFatal: @Sendable (Fatal) -> Void
+        let diskTimings = DiskTimings()
     }
 
     let identity: Identity
@@ -121,13 +122,18 @@ final class Assembly {
         if settings.keepaliveIntervalNanoseconds > 0 {
             configuration.keepalive.time = .nanoseconds(settings.keepaliveIntervalNanoseconds)
         }
-        configuration.router = LayeredRouter(over: configuration, calls)
+        let measured = MeasuredRouter(
+            LayeredRouter(over: configuration, calls),
+            timesCalls: settings.hasExtensiveMetrics
+        )
+        configuration.router = measured
+        let metrics = MetricsEndpoint(loop: loop, watches: watches, router: measured)
         let http = ClientHTTP(settings.http, configuration, eventLoop: loop.eventLoop) {
             settings.trustsClientCommonName && loop.member.keyspace.auth.isEnabled
         }
         return ClientPort(
             configuration: configuration,
-            endpoints: HealthEndpoints(loop: loop, announced: settings.announced),
+            endpoints: HealthEndpoints(loop: loop, announced: settings.announced, metrics: metrics),
             http: http,
             eventLoop: loop.eventLoop
         )

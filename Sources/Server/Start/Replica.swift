@@ -47,17 +47,22 @@ struct Replica {
             log = LogWriter(
                 wal: unsafe wal,
                 name: settings.name,
-                slowSync: Self.report(to: plan.logger)
+                onSync: Self.syncReporter(plan.diskTimings, plan.logger)
             )
-            backend = BackendThread(rows)
+            backend = BackendThread(rows, timings: plan.diskTimings)
         } catch {
             throw .start(error)
         }
     }
 
     /// The words of etcd, which operators and dashboards look for.
-    private static func report(to logger: Logger) -> LogWriter.SlowSync {
-        LogWriter.SlowSync { seconds in
+    private static func syncReporter(
+        _ timings: DiskTimings,
+        _ logger: Logger
+    ) -> @Sendable (Double) -> Void {
+        return { seconds in
+            timings.walSyncs.observe(seconds)
+            guard seconds > 1 else { return }
             logger.warning(
                 "slow fdatasync",
                 metadata: [

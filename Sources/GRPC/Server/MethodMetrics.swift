@@ -1,0 +1,66 @@
+import NIOCore
+package import Prometheus
+
+/// Counts the calls of one method. Confined to the event loop that serves them.
+package final class MethodMetrics {
+    package private(set) var started = 0
+    package private(set) var messagesReceived = 0
+    package private(set) var messagesSent = 0
+    /// Sizes of uncompressed messages, without framing.
+    package private(set) var bytesReceived = 0
+    package private(set) var bytesSent = 0
+    /// Seconds from the start of each call to its end; nil if calls are not timed.
+    package private(set) var durations: Histogram?
+    /// Indexed by status code.
+    private var ended = [Int](repeating: 0, count: GRPCCode.allCases.count)
+    private let isTimed: Bool
+
+    /// Without a histogram, calls never read the clock.
+    package init(durations: Histogram?) {
+        self.durations = durations
+        isTimed = durations != nil
+    }
+
+    /// The number of calls that ended with this code.
+    package func handled(_ code: GRPCCode) -> Int { ended[code.rawValue] }
+
+    /// The same method, with its calls counted here.
+    package func measuring(_ method: GRPCMethod) -> GRPCMethod {
+        switch method {
+        case .unary(let handler):
+            return .unary { call in
+                self.begin(call)
+                self.received(call.request)
+                handler(call)
+            }
+        case .streaming(let handler):
+            return .streaming { stream in
+                self.begin(stream)
+                handler(stream)
+            }
+        }
+    }
+
+    private func begin(_ call: ServerCall) {
+        started += 1
+        call.metrics = self
+        if isTimed { call.startTime = .now() }
+    }
+
+    func received(_ message: ByteBuffer) {
+        messagesReceived += 1
+        bytesReceived += message.readableBytes
+    }
+
+    func sent(_ message: ByteBuffer) {
+        messagesSent += 1
+        bytesSent += message.readableBytes
+    }
+
+    func finished(_ call: ServerCall, _ code: GRPCCode) {
+        ended[code.rawValue] += 1
+        guard let start = call.startTime else { return }
+        let elapsed: TimeAmount = NIODeadline.now() - start
+        durations?.observe(Double(elapsed.nanoseconds) / 1e9)
+    }
+}

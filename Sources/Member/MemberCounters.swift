@@ -1,0 +1,35 @@
+import Keyspace
+
+/// Events in a member's life, for metrics.
+package struct MemberCounters: Sendable {
+    package internal(set) var leaderChanges = 0
+    /// Proposals that timed out or were withdrawn.
+    package internal(set) var failedProposals = 0
+    /// ReadIndex requests that were repeated because no response came in time.
+    package internal(set) var slowReadIndexes = 0
+    /// Linearizable reads that timed out or were interrupted by a new leader.
+    package internal(set) var failedReads = 0
+    package internal(set) var leasesRenewed = 0
+    package internal(set) var leasesExpired = 0
+}
+
+extension Member {
+    /// Proposals of this member that are not applied yet.
+    package var pendingProposals: Int { waiters.count }
+
+    /// Continues the counts of the member that this one replaces after a snapshot.
+    package func inheritCounters(from former: Member) {
+        counters = former.counters
+        keyspace.counters = former.keyspace.counters
+    }
+
+    func fail(_ waiter: Waiters.Waiter, with error: EtcdError) {
+        counters.failedProposals += 1
+        waiter.reply(.failure(error))
+    }
+
+    func fail(_ reader: ReadRounds.Reader, with error: EtcdError) {
+        counters.failedReads += 1
+        reader.reply(error)
+    }
+}
