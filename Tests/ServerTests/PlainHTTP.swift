@@ -13,6 +13,7 @@ enum PlainHTTP {
     static func get(
         _ uri: String,
         port: Int,
+        version: HTTPVersion = .http1_1,
         method: HTTPMethod = .GET,
         headers: HTTPHeaders = [:],
         body: [UInt8] = []
@@ -23,7 +24,7 @@ enum PlainHTTP {
         var headers = headers
         headers.add(name: "Host", value: "127.0.0.1:\(port)")
         headers.add(name: "Content-Length", value: "\(body.count)")
-        let head = HTTPRequestHead(version: .http1_1, method: method, uri: uri, headers: headers)
+        let head = HTTPRequestHead(version: version, method: method, uri: uri, headers: headers)
         let channel = try await ClientBootstrap(group: loop)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {

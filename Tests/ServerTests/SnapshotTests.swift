@@ -3,6 +3,7 @@ import EtcdProto
 import Glibc
 import Logging
 import NIOCore
+import NIOHTTP1
 import NIOPosix
 import Server
 import Synchronization
@@ -39,6 +40,11 @@ extension RunningMembers {
                 let learner = MemberID(rawValue: added.member.id)
                 _ = try await first.memberPromote(learner)
                 try await machines.waitForEqualHash()
+                let sender = try await Scrape(port: machines.clientPort(0))
+                #expect(sender.sum("etcd_network_snapshot_send_success") >= 1)
+                let receiver = try await Scrape(port: machines.clientPort(1))
+                #expect(receiver.sum("etcd_network_snapshot_receive_success") >= 1)
+                #expect(receiver.sum("etcd_network_snapshot_receive_inflights_total") == 0)
                 await machines.kill(1)
                 try await machines.start(1, "m0,m1", state: "existing")
                 try await machines.waitForEqualHash()

@@ -216,13 +216,6 @@ enum EtcdctlCommands {
             "role grant-permission r read k", "role revoke-permission r k",
         ].map { ("etcdctl \($0)", unimplemented) }
         + [("echo p | etcdctl user passwd u --interactive=false", unimplemented)]
-        // It reads how much memory the server has from its metrics.
-        + [
-            (
-                "etcdctl check datascale --prefix=scale/",
-                "could not find: process_resident_memory_bytes"
-            )
-        ]
 
     private static let unimplemented = "Unimplemented desc = unknown service etcdserverpb.Auth"
 }
