@@ -71,7 +71,10 @@ let package = Package(
             pkgConfig: "libnghttp2",
             providers: [.apt(["libnghttp2-dev"])]
         ),
-        .target(name: "GRPC", dependencies: ["CNGHTTP2", "CZlib", "TLS", nioCore, nioPosix]),
+        .target(
+            name: "GRPC",
+            dependencies: ["CNGHTTP2", "CZlib", "TLS", "Prometheus", nioCore, nioPosix]
+        ),
         .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
         .target(
             name: "Keyspace",
@@ -113,8 +116,8 @@ let package = Package(
             name: "Server",
             dependencies: [
                 "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
-                "ProtobufWire", "EditDistance", "CBcrypt", "PKI", "TLS", "YAML", protobuf, nioCore,
-                nioPosix, nioHTTP1, logging, crypto,
+                "ProtobufWire", "EditDistance", "CBcrypt", "PKI", "TLS", "YAML", "Prometheus",
+                protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
         .target(
@@ -151,8 +154,8 @@ let package = Package(
             name: "Operator",
             dependencies: [
                 "Planning", "ClusterAPI", "YAML", "EtcdClient", "Storage", "CLinux", "Checksum",
-                "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", nioCore,
-                nioPosix, nioHTTP1, logging,
+                "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "Prometheus",
+                nioCore, nioPosix, nioHTTP1, logging,
             ]
         ),
         .target(
@@ -281,8 +284,8 @@ let package = Package(
             dependencies: [
                 "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
                 "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", "StorageDoubles",
-                "KeyspaceDoubles", "PKI", "TLS", protobuf, nioCore, nioPosix, nioHTTP1, logging,
-                crypto,
+                "KeyspaceDoubles", "PKI", "TLS", "Prometheus", protobuf, nioCore, nioPosix,
+                nioHTTP1, logging, crypto,
             ]
         ),
         .testTarget(
