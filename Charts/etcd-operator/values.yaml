@@ -20,6 +20,11 @@ crds:
   # Install and upgrade the CRD with the release. It is kept on uninstall.
   install: true
 
+# Prometheus metrics at /metrics on each Pod's IP address, without authentication.
+metrics:
+  enabled: true
+  port: 9379
+
 resources:
   requests:
     cpu: 50m

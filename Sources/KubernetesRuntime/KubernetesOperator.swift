@@ -1,6 +1,9 @@
 package import Controller
 package import KubernetesAPI
 package import Logging
+import Machine
+import NIOPosix
+package import Operator
 
 /// The operator on Kubernetes. It reconciles EtcdClusters while it holds a Lease.
 package struct KubernetesOperator: Sendable {
@@ -59,6 +62,20 @@ package struct KubernetesOperator: Sendable {
         } else {
             logger.warning("a reconcile did not stop in time; the lease is left to expire")
         }
+    }
+
+    /// Serves /metrics until the task is canceled, with or without the Lease.
+    package func serveMetrics(at address: MetricsAddress) async {
+        let group = MultiThreadedEventLoopGroup.singleton
+        let server = MetricsServer(address: address, group: group, logger: logger) {
+            () throws(OperatorError) -> String in
+            KubernetesMetrics.text(
+                of: self.supervisor.resources,
+                isLeader: self.election.isHeld,
+                at: wallNow()
+            )
+        }
+        await server.run()
     }
 }
 

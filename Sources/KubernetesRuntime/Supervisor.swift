@@ -113,6 +113,9 @@ final class Supervisor: Sendable {
         for running in remaining { await running.task.value }
     }
 
+    /// The cached EtcdClusters.
+    var resources: [Object] { scopes.flatMap { $0.clusters.objects } }
+
     private var allWorkers: [ClusterName: Running] { workers.withLock { $0 } }
 
     private func updateWorkers(in synced: [Scope]) {

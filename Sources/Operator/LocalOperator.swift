@@ -116,13 +116,10 @@ package final class LocalOperator: Sendable {
                 tasks.addTask { await self.watchWorkers() }
                 tasks.addTask { await LocalOperator.runToEnd { await self.beat() } }
                 if let address = configuration.metricsAddress {
-                    let metrics = MetricsServer(
-                        address: address,
-                        group: group,
-                        directory: directory,
-                        report: { [self] in currentReport() },
-                        logger: logger
-                    )
+                    let metrics = MetricsServer(address: address, group: group, logger: logger) {
+                        () throws(OperatorError) -> String in
+                        try self.directory.metrics(self.currentReport(), logger: self.logger)
+                    }
                     tasks.addTask { await metrics.run() }
                 }
                 try await tasks.waitForAll()

@@ -31,6 +31,9 @@ spec:
             {{- range .Values.watchNamespaces }}
             - --watch-namespace={{ . }}
             {{- end }}
+            {{- if .Values.metrics.enabled }}
+            - --metrics-address=[$(POD_IP)]:{{ .Values.metrics.port }}
+            {{- end }}
           env:
             - name: MEMBER_IMAGE
               value: {{ include "etcd-operator.image" . | quote }}
@@ -42,9 +45,17 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
           ports:
             - name: probes
               containerPort: 8081
+            {{- if .Values.metrics.enabled }}
+            - name: metrics
+              containerPort: {{ .Values.metrics.port }}
+            {{- end }}
           livenessProbe:
             httpGet:
               path: /healthz

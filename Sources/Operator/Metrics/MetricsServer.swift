@@ -1,9 +1,9 @@
-import Controller
-import Logging
+package import Controller
+package import Logging
 import Machine
 import NIOCore
 import NIOHTTP1
-import NIOPosix
+package import NIOPosix
 import Planning
 import Prometheus
 import Synchronization
@@ -33,12 +33,11 @@ package struct MetricsAddress: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Answers `GET /metrics`. Whoever asks can neither change anything nor use up what members need.
-struct MetricsServer {
-    let address: MetricsAddress
-    let group: MultiThreadedEventLoopGroup
-    let directory: StateDirectory
-    let report: @Sendable () -> OperatorReport
-    let logger: Logger
+package struct MetricsServer: Sendable {
+    private let address: MetricsAddress
+    private let group: MultiThreadedEventLoopGroup
+    private let logger: Logger
+    private let read: @Sendable () throws(OperatorError) -> String
     private let looks = Looks()
 
     private static let mostConnections = 8
@@ -49,9 +48,22 @@ struct MetricsServer {
 
     private typealias Connection = NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>
 
+    /// - Parameter read: Returns the metrics. It may block.
+    package init(
+        address: MetricsAddress,
+        group: MultiThreadedEventLoopGroup,
+        logger: Logger,
+        read: @escaping @Sendable () throws(OperatorError) -> String
+    ) {
+        self.address = address
+        self.group = group
+        self.logger = logger
+        self.read = read
+    }
+
     /// Serves until the task is cancelled. A port that somebody else has keeps no members from
     /// being looked after: it is tried again.
-    func run() async {
+    package func run() async {
         var told = ""
         while !Task.isCancelled {
             do {
@@ -136,8 +148,7 @@ struct MetricsServer {
         guard [.GET, .HEAD].contains(request.method) else {
             return (.methodNotAllowed, "method not allowed; use GET or HEAD\n")
         }
-        let look = { @Sendable () throws(OperatorError) in try read() }
-        guard let answer = await looks.answer(within: .seconds(5), look) else {
+        guard let answer = await looks.answer(within: .seconds(5), read) else {
             return (
                 .serviceUnavailable, "timed out reading the cluster state; check for a hung disk\n"
             )
@@ -147,10 +158,12 @@ struct MetricsServer {
         case .failure(let error): return (.internalServerError, "\(error)\n")
         }
     }
+}
 
-    private func read() throws(OperatorError) -> String {
-        let current = report()
-        let clusters = try directory.resources { name, error in
+extension StateDirectory {
+    /// The metrics of a running operator.
+    func metrics(_ current: OperatorReport, logger: Logger) throws(OperatorError) -> String {
+        let clusters = try resources { name, error in
             logger.warning("cannot collect metrics for \(name)", metadata: ["error": "\(error)"])
         }
         return ClusterMetrics.text(

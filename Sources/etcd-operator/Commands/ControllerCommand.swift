@@ -5,6 +5,7 @@ import KubernetesRuntime
 import Logging
 import Machine
 import MutualTLS
+import Operator
 
 struct ControllerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -38,6 +39,14 @@ struct ControllerCommand: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("The name of the Lease.", valueName: "name"))
     var leaseName = "etcd-operator"
+
+    @Option(
+        help: ArgumentHelp(
+            "Serve Prometheus metrics at http://HOST:PORT/metrics, without authentication.",
+            valueName: "host:port"
+        )
+    )
+    var metricsAddress: MetricsAddress?
 
     @Flag(help: "Write debug logs of each step to standard error.")
     var verbose = false
@@ -92,6 +101,9 @@ struct ControllerCommand: AsyncParsableCommand {
         defer { probes.stop() }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await controller.run() }
+            if let address = metricsAddress {
+                group.addTask { await controller.serveMetrics(at: address) }
+            }
             group.addTask { await interruption.first() }
             try await group.next()
             group.cancelAll()

@@ -1,0 +1,67 @@
+import ClusterAPI
+import HTTPClient
+import KubernetesAPI
+import KubernetesRuntime
+import Logging
+import Operator
+import TestKit
+import Testing
+
+@Suite struct KubernetesMetricsTests {
+    private func lines(isLeader: Bool) -> [String] {
+        var resource: Object = ["metadata": ["name": "db", "namespace": "shop"]]
+        // Kubernetes refuses the second field.
+        resource["spec"] = ["replicas": 5, "storage": ["paths": ["/a"]]]
+        let status = ClusterStatus(replicas: 3, readyReplicas: 2)
+        resource["status"] = Object(FieldTree(encoding: status))
+        let new: Object = ["metadata": ["name": "new", "namespace": "shop"]]
+        let now = Timestamp(seconds: 0)
+        let text = KubernetesMetrics.text(of: [resource, new], isLeader: isLeader, at: now)
+        return text.split(separator: "\n").map { String($0) }.filter { !$0.hasPrefix("#") }
+    }
+
+    @Test func `the leader reports each cluster with a status, even if its spec is rejected`() {
+        let found = lines(isLeader: true)
+        #expect(found.contains("etcd_operator_leader 1"))
+        #expect(found.contains(#"etcd_operator_desired_members{namespace="shop",cluster="db"} 5"#))
+        #expect(found.contains(#"etcd_operator_ready_members{namespace="shop",cluster="db"} 2"#))
+        let mentionsNew = found.contains { $0.contains(#""new""#) }
+        #expect(!mentionsNew)
+    }
+
+    @Test func `a standby reports no cluster`() {
+        #expect(lines(isLeader: false) == ["etcd_operator_up 1", "etcd_operator_leader 0"])
+    }
+
+    @Test func `a replica serves metrics without the Lease`() async throws {
+        let address = try #require(MetricsAddress("127.0.0.1:\(freePorts(1)[0])"))
+        try await ScriptedAPIServer.run([]) { _, configuration in
+            let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            let client = KubernetesClient(configuration)
+            let election = LeaderElection(
+                server: client,
+                namespace: "system",
+                name: "lease",
+                identity: "a",
+                logger: logger
+            )
+            let replica = KubernetesOperator(
+                KubernetesOperator.Configuration(memberImage: "a"),
+                client: client,
+                election: election,
+                logger: logger
+            )
+            let serving = Task { await replica.serveMetrics(at: address) }
+            defer { serving.cancel() }
+            var settings = HTTPConnection.Configuration()
+            settings.usesProxy = false
+            let pool = HTTPPool(settings)
+            let request = HTTPRequest(.get, "http://\(address)/metrics")
+            try await eventually("the metrics are served", within: .seconds(20)) {
+                guard let response = try? await pool.send(request) else { return false }
+                let text = String(decoding: response.body, as: UTF8.self)
+                return text.hasSuffix("\netcd_operator_leader 0\n")
+            }
+        }
+    }
+}
