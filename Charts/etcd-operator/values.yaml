@@ -13,7 +13,7 @@ imagePullSecrets: []
 replicas: 2
 
 # The namespaces whose EtcdClusters the operator manages; they must exist. Empty means all.
-# With a list, the only cluster-wide permission is to read Nodes.
+# With a list, the only cluster-wide permission is to read Nodes and the EtcdCluster CRD.
 watchNamespaces: []
 
 crds:

@@ -7,6 +7,10 @@ extension Object {
 
     var generation: Int64 { self["metadata", "generation"].intValue ?? 0 }
 
+    var creationTime: Timestamp? {
+        self["metadata", "creationTimestamp"].stringValue.flatMap { Timestamp($0) }
+    }
+
     /// Identifies this EtcdCluster in an Event or an owner reference.
     var clusterReference: Object {
         [

@@ -34,6 +34,7 @@ final class Supervisor: Sendable {
     private let logger: Logger
     private let scopes: [Scope]
     private let nodes: Informer
+    private let deletion: DataDeletion
     private let fleet = Fleet()
     private let changed = Bell()
     private let workers = Mutex<[ClusterName: Running]>([:])
@@ -66,6 +67,7 @@ final class Supervisor: Sendable {
             )
         }
         nodes = informer(.nodes, nil, nil)
+        deletion = DataDeletion(api: api, namespaces: namespaces, clocks: .machine, logger: logger)
         self.configuration = configuration
         self.api = api
         self.logger = logger
@@ -104,6 +106,8 @@ final class Supervisor: Sendable {
             for scope in synced {
                 await reportUnmatched(scope.backups, scope.clusters, api: api, logger: logger)
             }
+            // In this loop, so that no worker starts on data that is being deleted.
+            if !synced.isEmpty { await deletion.advance() }
             // An informer does not announce its first list if that is empty.
             let delay: Duration = synced.count == scopes.count ? .seconds(10) : .milliseconds(250)
             await changed.wait(atMost: delay)
@@ -150,6 +154,7 @@ final class Supervisor: Sendable {
     // MARK: - Triggers
 
     private func clusterChanged(_ old: Object?, _ new: Object?) {
+        if let old, new == nil { deletion.noteDeletion(of: old) }
         guard let old, let new, old.uid == new.uid, !new.isTerminating else {
             return changed.ring()
         }

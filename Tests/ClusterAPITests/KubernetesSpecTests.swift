@@ -123,7 +123,6 @@ import YAML
         ("storage: {paths: [/a]}", "spec.storage.paths"),
         ("network: {address: 10.0.0.1}", "spec.network.address"),
         ("network: {basePort: 24000}", "spec.network.basePort"),
-        ("deletionPolicy: Delete", "spec.deletionPolicy"),
         ("pod: {labels: {etcd-operator.dev/voter: 'true'}}", "spec.pod.labels"),
         ("backup: {store: {file: {path: /a}}}", "spec.backup.store.file"),
         ("backup: {encryption: {keyFile: /a}}", "spec.backup.encryption.keyFile"),

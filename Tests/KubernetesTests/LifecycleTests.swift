@@ -7,12 +7,13 @@ import Planning
 import Synchronization
 import Testing
 
-/// Stores objects by kind and name. It records patches without applying them.
-private final class LifecycleServer: APIServer {
+/// Stores objects by kind and name. Of a patch, it applies only labels and annotations.
+final class LifecycleServer: APIServer {
     struct State {
         var objects: [String: Object] = [:]
         var patches: [Object] = []
         var refusesPatches = false
+        var isDown = false
         var seconds: Int64 = 0
     }
 
@@ -34,7 +35,11 @@ private final class LifecycleServer: APIServer {
     }
 
     func send(_ request: APIRequest) async throws(APIError) -> Object {
-        if request.verb == .list { return ["items": .list(all(request.resource))] }
+        if state.withLock({ $0.isDown }) { throw APIError(status: 503, message: "unavailable") }
+        if request.verb == .list {
+            let selector = request.query["labelSelector"] ?? ""
+            return ["items": .list(all(request.resource).filter { Self.matches($0, selector) })]
+        }
         if request.verb == .mergePatch {
             state.withLock { $0.patches.append(request.body) }
             let isRefused = state.withLock { $0.refusesPatches }
@@ -43,19 +48,40 @@ private final class LifecycleServer: APIServer {
             put(request.resource, request.body)
         }
         let key = "\(request.resource.kind)/\(request.name)"
-        guard let found = state.withLock({ $0.objects[key] }) else {
+        guard var found = state.withLock({ $0.objects[key] }) else {
             throw APIError(status: 404, reason: "NotFound", message: "not found")
         }
-        if request.verb == .delete { state.withLock { $0.objects[key] = nil } }
+        if request.verb == .mergePatch {
+            for part in ["labels", "annotations"] {
+                for (name, value) in request.body["metadata", part].fields {
+                    found["metadata", part, name] = value
+                }
+            }
+            put(request.resource, found)
+        } else if request.verb == .delete {
+            guard request.body["preconditions", "uid"].stringValue == found.uid else {
+                throw APIError(status: 409, message: "another UID")
+            }
+            state.withLock { $0.objects[key] = nil }
+        }
         return found
+    }
+
+    private static func matches(_ object: Object, _ selector: String) -> Bool {
+        for term in selector.split(separator: ",") {
+            let parts: [String] = term.split(separator: "=").map { String($0) }
+            guard let value = object.labels[parts[0]] else { return false }
+            if parts.count == 2, parts[1] != value { return false }
+        }
+        return true
     }
 }
 
 @Suite struct LifecycleTests {
-    private let server = LifecycleServer()
-    private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+    let server = LifecycleServer()
+    let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-    private var clocks: Clocks {
+    var clocks: Clocks {
         let server = server
         return Clocks(
             monotonicNow: { Duration.seconds(server.seconds) },
@@ -63,7 +89,7 @@ private final class LifecycleServer: APIServer {
         )
     }
 
-    private func newRecord() -> ClusterRecord {
+    func newRecord() -> ClusterRecord {
         let slots: [ClusterRecord.Slot] = (0..<3).map {
             ClusterRecord.Slot(member: "db-\($0)", domain: "db-peers.default.svc")
         }
@@ -71,7 +97,7 @@ private final class LifecycleServer: APIServer {
         return ClusterRecord(cluster: cluster, uid: "u1", token: "t", slots: slots, source: "test")
     }
 
-    private func makeRecords() -> ConfigMapRecords {
+    func makeRecords() -> ConfigMapRecords {
         var resource: Object = ["metadata": ["name": "db", "namespace": "default"]]
         resource["spec", "replicas"] = 3
         resource["apiVersion"] = "etcd-operator.dev/v1alpha1"
@@ -80,7 +106,7 @@ private final class LifecycleServer: APIServer {
         return ConfigMapRecords(resource: resource, api: server, clocks: clocks, logger: logger)
     }
 
-    private func makeRuntime(_ records: ConfigMapRecords) -> PodRuntime {
+    func makeRuntime(_ records: ConfigMapRecords) -> PodRuntime {
         let server = server
         let context = ClusterContext(
             name: ClusterName(name: "db"),
@@ -99,7 +125,7 @@ private final class LifecycleServer: APIServer {
     }
 
     /// A bound PVC of 32Gi.
-    private func claim(of member: String, isTrashed: Bool = false) -> Object {
+    func claim(of member: String, isTrashed: Bool = false) -> Object {
         let record = newRecord()
         let objects = ClusterObjects(record, owner: ["name": "db"])
         var claim = objects.claim(of: member, storage: record.accepted.spec.storage)

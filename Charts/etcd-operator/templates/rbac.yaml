@@ -26,12 +26,12 @@ rules:
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [secrets]
-    verbs: [get, create]
-  # The operator never deletes the next three. Some clusters require that permission for changing
-  # an object's owner, which happens when an EtcdCluster is deleted and applied again.
+    verbs: [get, create, delete]
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, create, update, patch, delete]
+    verbs: [get, list, create, update, patch, delete]
+  # The operator never deletes the next two. Some clusters require that permission for changing
+  # an object's owner, which happens when an EtcdCluster is deleted and applied again.
   - apiGroups: [""]
     resources: [services]
     verbs: [get, create, patch, delete]
@@ -68,6 +68,11 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
+  # An EtcdCluster that vanishes with its CRD keeps its data, whatever its deletionPolicy.
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [etcdclusters.etcd-operator.dev]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -40,10 +40,6 @@ extension EtcdCluster {
         func machineOnly(_ path: String, _ advice: String) {
             refusals.append(FieldRefusal(path, "does not apply on Kubernetes; \(advice)"))
         }
-        func notYet(_ path: String, _ feature: String, _ advice: String) {
-            let message = "\(feature) is not supported on Kubernetes yet; \(advice)"
-            refusals.append(FieldRefusal(path, message))
-        }
         // The schema's limit on the length leaves room for every suffix.
         if metadata.name.first?.isLetter != true {
             let message = "must start with a letter, because it names a Service; rename the cluster"
@@ -62,7 +58,6 @@ extension EtcdCluster {
             machineOnly("spec.network.basePort", "remove it, and connect to port 2379")
         }
         for (path, advice) in securityFilePaths { machineOnly(path, advice) }
-        if spec.deletionPolicy == .delete { notYet("spec.deletionPolicy", "Delete", "use Retain") }
         for key in spec.pod.labels.keys.sorted() where Self.isReserved(key) {
             let message = "the label \(key) is reserved for the operator; remove it"
             refusals.append(FieldRefusal("spec.pod.labels", message))

@@ -376,7 +376,8 @@ extension EtcdCluster {
             \.spec.deletionPolicy,
             "What happens to the cluster when its spec is removed. Retain leaves the members "
                 + "running and keeps their data. Delete stops the members after a grace period and "
-                + "moves their data to the trash."
+                + "moves their data to the trash. On Kubernetes the members always stop, and "
+                + "Delete deletes their PVCs after the grace period."
         ),
     ]
 }

@@ -202,6 +202,7 @@ extension PodRuntime {
         throw unsupported("moving data between volumes")
     }
 
+    /// A worker ends with its EtcdCluster, and `DataDeletion` takes over.
     package func discard(_ record: ClusterRecord) async throws(OperatorError) -> String {
         throw unsupported("deleting a cluster's data")
     }

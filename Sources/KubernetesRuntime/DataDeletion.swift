@@ -1,0 +1,276 @@
+import ClusterAPI
+package import Controller
+package import KubernetesAPI
+package import Logging
+import Machine
+import Planning
+import Synchronization
+
+extension MetadataKey {
+    /// On a record: its cluster's data is to be deleted. The value is the CRD's UID. A worker's
+    /// first write of the record drops the label.
+    static let deleteData = "etcd-operator.dev/delete-data"
+}
+
+/// Deletes the unowned objects of an EtcdCluster that was deleted with `deletionPolicy: Delete`
+/// (safety rule 10, no implicit deletion).
+///
+/// Only a deletion that the operator saw counts. A record without an EtcdCluster proves nothing:
+/// the policy may have been edited while no operator ran, or a namespace may be half restored.
+package final class DataDeletion: Sendable {
+    private struct Deleted {
+        /// The EtcdCluster as it was last cached.
+        let resource: Object
+        let at: Duration
+        var isAlone = true
+    }
+
+    /// How long an unchanged, labeled record has been observed without its EtcdCluster.
+    private struct Countdown {
+        let recordVersion: String
+        let start: Duration
+    }
+
+    private struct State {
+        /// The namespaces that are yet to be searched for labeled records; nil stands for all.
+        var unlisted: [String?]
+        var deleted: [ClusterName: Deleted] = [:]
+        var labeled: Set<ClusterName> = []
+        var countdowns: [ClusterName: Countdown] = [:]
+        var advancedAt: Duration?
+    }
+
+    private static let interval = Duration.seconds(5)
+    /// Deletions this close together may be one accident.
+    private static let window = Duration.seconds(30)
+    private static let gracePeriod = Duration.seconds(600)
+    private static let definitions = APIResource(
+        group: "apiextensions.k8s.io",
+        plural: "customresourcedefinitions",
+        kind: "CustomResourceDefinition"
+    )
+
+    private let api: any APIServer
+    private let clocks: Clocks
+    private let logger: Logger
+    private let state: Mutex<State>
+
+    /// - Parameter namespaces: Nil stands for all.
+    package init(api: any APIServer, namespaces: [String?], clocks: Clocks, logger: Logger) {
+        self.api = api
+        self.clocks = clocks
+        self.logger = logger
+        state = Mutex(State(unlisted: namespaces))
+    }
+
+    /// Notes the deletion of any EtcdCluster, whatever its policy.
+    package func noteDeletion(of resource: Object) {
+        let (name, now) = (resource.clusterName, clocks.monotonicNow())
+        state.withLock { state in
+            var new = Deleted(resource: resource, at: now)
+            for (other, entry) in state.deleted where now - entry.at < Self.window {
+                guard other != name else { continue }
+                state.deleted[other]?.isAlone = false
+                new.isAlone = false
+            }
+            state.deleted[name] = new
+            state.countdowns[name] = nil
+        }
+    }
+
+    /// Does what is due, and logs failures. No worker may start during the call.
+    package func advance() async {
+        let known = state.withLock { $0 }
+        let now = clocks.monotonicNow()
+        if let last = known.advancedAt, now - last < Self.interval { return }
+        state.withLock { $0.advancedAt = now }
+        for namespace in known.unlisted {
+            do throws(APIError) {
+                try await findLabeledRecords(in: namespace)
+            } catch {
+                logger.warning("cannot find pending deletions", metadata: ["error": "\(error)"])
+            }
+        }
+        let labeled = state.withLock { $0.labeled }
+        for name in labeled.union(known.deleted.keys).sorted() {
+            do throws(APIError) {
+                if let deleted = state.withLock({ $0.deleted[name] }) {
+                    try await decide(on: deleted)
+                } else {
+                    try await countDown(name)
+                }
+            } catch {
+                // Only observed absence counts.
+                state.withLock { $0.countdowns[name] = nil }
+                let metadata: Logger.Metadata = ["cluster": "\(name)", "error": "\(error)"]
+                logger.warning("cannot apply spec.deletionPolicy", metadata: metadata)
+            }
+        }
+    }
+
+    private func findLabeledRecords(in namespace: String?) async throws(APIError) {
+        let key = MetadataKey.deleteData
+        let found = try await api.list(.configMaps, namespace: namespace, labelSelector: key)
+        let names: [ClusterName] = found.compactMap { $0.storedRecord?.cluster }
+        state.withLock { state in
+            state.labeled.formUnion(names)
+            state.unlisted.removeAll { $0 == namespace }
+        }
+    }
+
+    // MARK: - Labeling
+
+    private func decide(on deleted: Deleted) async throws(APIError) {
+        guard clocks.monotonicNow() - deleted.at >= Self.window else { return }
+        let name = deleted.resource.clusterName
+        if let stored = try await readRecord(of: name) { try await label(stored, after: deleted) }
+        state.withLock { state in
+            if state.deleted[name]?.at == deleted.at { state.deleted[name] = nil }
+        }
+    }
+
+    private func label(_ stored: Object, after deleted: Deleted) async throws(APIError) {
+        let resource = deleted.resource
+        guard resource["spec", "deletionPolicy"].stringValue == "Delete" else {
+            return try await setLabel(nil, on: stored)
+        }
+        let definition = try await readDefinition()
+        if definition != nil, try await exists(resource.clusterName) { return }
+        let events = StatusPublisher(resource: resource, api: api, clocks: clocks, logger: logger)
+        let subject = "the data of \(resource.clusterName)"
+        if let why = reasonToKeep(deleted, stored.storedRecord, definition) {
+            try await setLabel(nil, on: stored)
+            let selector = "\(MetadataKey.cluster)=\(resource.name)"
+            let command = "kubectl delete pvc,configmap,secret -n \(resource.namespace)"
+            let message = "not deleting \(subject): \(why); to delete it, run `\(command) -l "
+            return await events.warn(.deletionHeld, message + selector + "`")
+        }
+        // Before the write, whose response may be lost.
+        state.withLock { _ = $0.labeled.insert(resource.clusterName) }
+        try await setLabel(definition?.uid, on: stored)
+        let message =
+            "\(subject) will be deleted in 10 minutes; to keep it, apply the EtcdCluster again or "
+            + "remove the label \(MetadataKey.deleteData) from ConfigMap \(stored.name)"
+        await events.warn(.deletionPending, message)
+    }
+
+    private func reasonToKeep(
+        _ deleted: Deleted,
+        _ record: ClusterRecord?,
+        _ definition: Object?
+    ) -> String? {
+        // A CRD that is younger than the resource was deleted and installed again.
+        guard let installed = definition?.creationTime, let created = deleted.resource.creationTime,
+            installed <= created
+        else { return "the CRD was deleted" }
+        if !deleted.isAlone { return "several EtcdClusters were deleted at the same time" }
+        if deleted.resource["metadata", "finalizers"].items.contains(.string("orphan")) {
+            return "its Pods were orphaned"
+        }
+        guard let spec = record?.accepted.spec else { return "its record cannot be read" }
+        if spec.deletionPolicy != .delete { return "its last accepted spec has the policy Retain" }
+        return spec.paused ? "spec.paused is set" : nil
+    }
+
+    private func setLabel(_ value: String?, on stored: Object) async throws(APIError) {
+        if stored.labels[MetadataKey.deleteData] == value { return }
+        let label: Object = value.map { Object.string($0) } ?? Object.null
+        var patch: Object = ["metadata": ["labels": Object.map([MetadataKey.deleteData: label])]]
+        patch["metadata", "resourceVersion"] = .string(stored.resourceVersion)
+        try await api.mergePatch(.configMaps, namespace: stored.namespace, name: stored.name, patch)
+    }
+
+    // MARK: - Deleting
+
+    private func countDown(_ name: ClusterName) async throws(APIError) {
+        guard let stored = try await readRecord(of: name), let record = stored.storedRecord,
+            let crdUID = stored.labels[MetadataKey.deleteData]
+        else { return forget(name) }
+        // Without the CRD, reading the EtcdCluster would fail.
+        var isAbsent = false
+        if try await readDefinition()?.uid == crdUID { isAbsent = !(try await exists(name)) }
+        guard isAbsent, record.accepted.spec.deletionPolicy == .delete else {
+            try await setLabel(nil, on: stored)
+            logger.info("canceled the deletion of the data of \(name)")
+            return forget(name)
+        }
+        let now = clocks.monotonicNow()
+        let restarted = Countdown(recordVersion: stored.resourceVersion, start: now)
+        guard let countdown = state.withLock({ $0.countdowns[name] }),
+            countdown.recordVersion == stored.resourceVersion
+        else { return state.withLock { $0.countdowns[name] = restarted } }
+        guard now - countdown.start >= Self.gracePeriod else { return }
+        if let pod = try await list(.pods, of: record).first {
+            logger.warning("not deleting the data of \(name) yet: Pod \(pod.name) still exists")
+            return state.withLock { $0.countdowns[name] = restarted }
+        }
+        try await deleteObjects(of: record, storedIn: stored)
+        forget(name)
+    }
+
+    /// The record goes last, so that another operator can finish.
+    private func deleteObjects(
+        of record: ClusterRecord,
+        storedIn stored: Object
+    ) async throws(APIError) {
+        // A user may have copied the labels to another PVC, such as the backup store's.
+        for claim in try await list(.claims, of: record) where claim.name.contains(record.uid) {
+            try await delete(.claims, claim)
+        }
+        let name = ClusterObjects(record, owner: .null).secretName
+        let secret = try await api.get(.secrets, namespace: record.namespace, name: name)
+        if let secret, secret.labels[MetadataKey.uid] == record.uid {
+            try await delete(.secrets, secret)
+        }
+        try await delete(.configMaps, stored)
+    }
+
+    private func delete(_ resource: APIResource, _ object: Object) async throws(APIError) {
+        let (namespace, name) = (object.namespace, object.name)
+        logger.info("deleting \(resource.kind) \(namespace)/\(name): spec.deletionPolicy is Delete")
+        try await api.delete(resource, namespace: namespace, name: name, uid: object.uid)
+    }
+
+    private func forget(_ name: ClusterName) {
+        state.withLock { state in
+            state.labeled.remove(name)
+            state.countdowns[name] = nil
+        }
+    }
+
+    // MARK: - Uncached reads
+
+    private func exists(_ name: ClusterName) async throws(APIError) -> Bool {
+        try await api.get(.etcdClusters, namespace: name.namespace, name: name.name) != nil
+    }
+
+    private func readRecord(of name: ClusterName) async throws(APIError) -> Object? {
+        try await api.get(.configMaps, namespace: name.namespace, name: "\(name.name)-record")
+    }
+
+    /// The CRD of EtcdClusters; nil if it is deleted or being deleted.
+    private func readDefinition() async throws(APIError) -> Object? {
+        let name = "\(APIResource.etcdClusters.plural).\(APIResource.etcdClusters.group)"
+        let found = try await api.get(Self.definitions, namespace: nil, name: name)
+        return found?.isTerminating == true ? nil : found
+    }
+
+    private func list(
+        _ resource: APIResource,
+        of record: ClusterRecord
+    ) async throws(APIError) -> [Object] {
+        let selector = "\(MetadataKey.uid)=\(record.uid)"
+        return try await api.list(resource, namespace: record.namespace, labelSelector: selector)
+    }
+}
+
+extension Object {
+    /// The record in this ConfigMap; nil if it is damaged, or a copy of another ConfigMap's.
+    fileprivate var storedRecord: ClusterRecord? {
+        let bytes = Array((self["data", "cluster.json"].stringValue ?? "").utf8)
+        guard let record = try? StateFile.decode(ClusterRecord.self, from: bytes),
+            record.namespace == namespace, name == "\(record.name)-record"
+        else { return nil }
+        return record
+    }
+}
