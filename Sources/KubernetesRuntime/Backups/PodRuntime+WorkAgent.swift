@@ -49,6 +49,7 @@ extension PodRuntime {
         } catch {
             evidence.agentError = error.description
         }
+        evidence.isBackingOff = isBackingOff(evidence.pod)
         if isOutdated { evidence.agentError = "its Pod is outdated" }
         let (now, wall) = (context.clocks.monotonicNow(), context.clocks.wallNow())
         var state = work.withLock { $0 }

@@ -52,7 +52,7 @@ extension PodRuntime {
             try await patch(.claims, claim, metadata: label)
             return await reportReplacement(of: claim, why: why)
         }
-        if pod.hasPodEnded { return try await delete(.pods, pod, why: "it has ended") }
+        if isDueForRecreation(pod) { return try await delete(.pods, pod, why: "it has ended") }
         if isOutdated { return try await delete(.pods, pod, why: "its template has changed") }
         if work.withLock({ $0.isReachable }), claim.annotations[MetadataKey.used] == nil {
             let annotation: Object = ["annotations": .strings([MetadataKey.used: "true"])]

@@ -35,6 +35,8 @@ package struct MemberEvidence: Sendable {
     /// The cluster is meant to have no Pods.
     package var isHibernating = false
     package var isPaused = false
+    /// Its Pod has ended like the one before, and is recreated after a delay.
+    package var isBackingOff = false
 
     /// How long a delay is normal, such as the scheduler's wait for a terminating Pod.
     private static let shortDelay = Duration.seconds(15)
@@ -122,7 +124,11 @@ package struct MemberEvidence: Sendable {
     }
 
     private func absence(of pod: Object, at now: Timestamp) -> Absence {
-        if pod.hasPodEnded { return Absence("its Pod has ended", isTransient: !isPaused) }
+        if pod.hasPodEnded {
+            var message = isBackingOff ? "its Pod keeps failing" : "its Pod has ended"
+            if let cause = pod["status", "message"].stringValue { message += " (\(cause))" }
+            return Absence(message, isTransient: !isPaused && !isBackingOff)
+        }
         let podAge = age(of: pod, "creationTimestamp", at: now)
         guard pod.podNodeName != nil else { return schedulingAbsence(of: pod, age: podAge) }
         if let down = nodeAbsence { return down }

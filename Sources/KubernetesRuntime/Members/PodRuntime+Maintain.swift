@@ -208,10 +208,11 @@ extension PodRuntime {
         in record: ClusterRecord,
         isNew: Bool
     ) -> String? {
-        if pod.hasPodEnded { return "it has ended" }
+        if isDueForRecreation(pod) { return "it has ended" }
         guard let claim, !claim.isTerminating, !claim.isClaimLost else {
             // Otherwise the Pod is all that keeps the data.
-            return isNew || !pod.hasContainerStarted ? "its PVC is deleted or lost" : nil
+            let keepsNothing = isNew || !pod.hasContainerStarted || pod.hasPodEnded
+            return keepsNothing ? "its PVC is deleted or lost" : nil
         }
         if record.wantsNoPods {
             let report = entry(of: member.name).evidence.report

@@ -40,6 +40,7 @@ extension PodRuntime {
         } catch {
             evidence.readError = error.description
         }
+        evidence.isBackingOff = isBackingOff(evidence.pod)
         if let node = evidence.pod?.podNodeName { evidence.node = context.node(node) }
         if evidence.readError == nil, let pod = evidence.pod {
             do throws(OperatorError) {

@@ -106,7 +106,7 @@ extension PodRuntime {
                 if let existing, existing.isContainerRunning { pods.append(existing) }
             } else if let existing {
                 let isStale = isOutdated(existing, of: member, in: draft)
-                if existing.hasPodEnded || (isStale && !existing.hasContainerStarted) {
+                if isDueForRecreation(existing) || (isStale && !existing.hasContainerStarted) {
                     try await delete(.pods, existing, why: "its agent does not run")
                 }
                 pods.append(existing)

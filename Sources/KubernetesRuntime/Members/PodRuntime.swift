@@ -39,6 +39,7 @@ package final class PodRuntime: Runtime, Volumes {
         var members: [String: Entry] = [:]
         var hasCheckedRollback = false
         var growth: Growth?
+        var podFailures: [String: PodFailures] = [:]
         var purgeAttempts: [String: Duration] = [:]
         var secret: AgentSecret?
         /// The Secret, Services and PDB as last ensured, by kind and name.
