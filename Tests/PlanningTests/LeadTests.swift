@@ -292,6 +292,13 @@ import Testing
         roomy.expiredTrash = roomy.space?.trash ?? []
         #expect(plan(roomy).steps == purge)
         #expect(stays(roomy.with { $0.incarnation = 2 }))
+        var work = roomy
+        work.expiredTrash = roomy.expiredTrash.filter { $0.member == "orders-3" }
+        work.expiredTrash[0].member = "orders-work"
+        #expect(stays(work))
+        work.expiredTrash[0].isWorkVolume = true
+        #expect(plan(work).steps == purge)
+        #expect(stays(work.with { $0.incarnation = 2 }))
         roomy.backups = nil
         #expect(stays(roomy))
     }

@@ -25,6 +25,8 @@ struct WorkState: Sendable {
     var silentSince: Duration?
     /// An Event has reported the current absence.
     var isAbsenceReported = false
+    /// False only if the last report listed none, and no restore could add one after it.
+    var mayHoldSafetyBackup = true
 }
 
 /// Observes the work Pod's agent, and sends it orders.
@@ -156,6 +158,7 @@ extension WorkState {
         if let new {
             report = new
             reportedAt = now
+            mayHoldSafetyBackup = !new.unstoredSafetyBackups.isEmpty || record.recovery != nil
             store = record.accepted.spec.backup.store
             awaySince = nil
             silentSince = nil

@@ -48,8 +48,12 @@ extension PodRuntime {
         // A Pod that works goes on writing the delta log until its successor can start.
         if isOutdated || !pod.hasContainerStarted { try await checkMounts(objects.mounts) }
         if let why = reasonToReplace(claim, of: pod, objects, record) {
-            let label: Object = ["labels": .strings([MetadataKey.trash: "true"])]
-            try await patch(.claims, claim, metadata: label)
+            var metadata: Object = ["labels": .strings([MetadataKey.trash: "true"])]
+            if claim.isClaimUnbound || !work.withLock({ $0.mayHoldSafetyBackup }) {
+                let now = context.clocks.wallNow()
+                metadata["annotations", MetadataKey.trashedAt] = .string(now.description)
+            }
+            try await patch(.claims, claim, metadata: metadata)
             return await reportReplacement(of: claim, why: why)
         }
         if isDueForRecreation(pod) { return try await delete(.pods, pod, why: "it has ended") }

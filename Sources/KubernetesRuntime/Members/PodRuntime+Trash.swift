@@ -22,7 +22,7 @@ extension PodRuntime {
         for claim in context.claims() {
             guard let trash = expiredTrash(claim, record) else { continue }
             if let last = attempts[trash.path], now - last < Self.purgeRetryInterval { continue }
-            if context.pods().contains(where: { $0.name == trash.member }) { continue }
+            if context.pods().contains(where: { uses($0, claim, trash) }) { continue }
             expired.append(trash)
         }
         return expired.sorted { $0.at < $1.at }
@@ -37,22 +37,31 @@ extension PodRuntime {
         guard let claim = try await find(.claims, name, record), !claim.isTerminating else {
             return
         }
-        guard let member = expiredTrash(claim, record)?.member else {
+        guard let expired = expiredTrash(claim, record) else {
             throw OperatorError(.refused, "cannot delete \(trash): it is not expired trash")
         }
-        guard try await find(.pods, member, record) == nil else {
-            throw OperatorError(.refused, "cannot delete \(trash): Pod \(member) still exists")
+        if let pod = try await find(.pods, expired.member, record), uses(pod, claim, expired) {
+            throw OperatorError(.refused, "cannot delete \(trash): Pod \(pod.name) still exists")
         }
         try await delete(.claims, claim, why: "its data is on every member and in a backup")
     }
 
+    /// Every work Pod has the same name.
+    private func uses(_ pod: Object, _ claim: Object, _ trash: DiskSpace.Trash) -> Bool {
+        pod.name == trash.member && (!trash.isWorkVolume || pod.workClaimName == claim.name)
+    }
+
     private func expiredTrash(_ claim: Object, _ record: ClusterRecord) -> DiskSpace.Trash? {
+        let isWork = claim.name.hasPrefix(objects(record).claimName(of: record.workPodName) + "-")
+        let owner: String? = isWork ? record.workPodName : claim.claimMember
         guard claim.labels[MetadataKey.uid] == record.uid, claim.isTrashed, !claim.isTerminating,
-            let member = claim.claimMember, !record.podNames.contains(member),
+            let member = owner, !record.podNames.contains(member),
             let text = claim.annotations[MetadataKey.trashedAt], let at = Timestamp(text),
             context.clocks.wallNow().since(at) >= Self.retention
         else { return nil }
         // Only advice about a full disk uses the size.
-        return DiskSpace.Trash(path: "PVC \(claim.name)", bytes: 0, member: member, at: at)
+        var trash = DiskSpace.Trash(path: "PVC \(claim.name)", bytes: 0, member: member, at: at)
+        trash.isWorkVolume = isWork
+        return trash
     }
 }

@@ -19,6 +19,8 @@ package struct DiskSpace: Hashable, Sendable {
         package var member: String
         /// When it was moved to the trash.
         package var at: Timestamp
+        /// The volume of backup jobs rather than of a member. It has no safety backup.
+        package var isWorkVolume = false
 
         package init(path: String, bytes: Int64, member: String, at: Timestamp) {
             self.path = path

@@ -8,8 +8,9 @@ extension ClusterView {
         func purge(_ candidates: [DiskSpace.Trash], because cause: String) -> Proposal? {
             guard let trash = redundantTrash(in: candidates).first(where: { $0.at < backup.time })
             else { return nil }
+            let owner = trash.isWorkVolume ? "the former" : "removed member"
             let why =
-                "\(cause), and the data of removed member \(trash.member) is on every "
+                "\(cause), and the data of \(owner) \(trash.member) is on every "
                 + "member and in backup \(backup.name)"
             return Proposal.act(.purge(data: trash.path), because: why)
         }
@@ -49,7 +50,10 @@ extension ClusterView {
         guard record.incarnation == 1, isHealthyAndConsistent else { return [] }
         let harmless: [Departure.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
         return candidates.filter { trash in
-            record.departed.contains { $0.member == trash.member && harmless.contains($0.cause) }
+            if trash.isWorkVolume { return true }
+            return record.departed.contains {
+                $0.member == trash.member && harmless.contains($0.cause)
+            }
         }
     }
 

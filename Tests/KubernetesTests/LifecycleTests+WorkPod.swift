@@ -1,0 +1,51 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import Planning
+import Testing
+
+extension LifecycleTests {
+    private var firstWorkClaim: Object? { server.all(.claims).first { $0.name == "db-work-u1-1" } }
+
+    @Test func `a trashed work PVC expires once no Pod mounts it`() async throws {
+        var record = recordWithStore()
+        let runtime = makeRuntime(makeRecords())
+        await runtime.maintain(record)
+        var unbound = try #require(firstWorkClaim)
+        unbound["status", "phase"] = "Pending"
+        server.put(.claims, unbound)
+        record.accepted.spec.storage.storageClassName = "fast"
+        await runtime.maintain(record)
+        advance(seconds: 86_400)
+        let mounted = await runtime.expiredTrash(of: record)
+        #expect(mounted.isEmpty)
+        await runtime.maintain(record)
+        await runtime.maintain(record)
+        #expect(pod("db-work") != nil)
+        let expired = await runtime.expiredTrash(of: record)
+        let paths: [String] = expired.map { $0.path }
+        #expect(paths == ["PVC db-work-u1-1"])
+        #expect(expired.first?.isWorkVolume == true)
+        try await runtime.purge("PVC db-work-u1-1")
+        #expect(firstWorkClaim == nil)
+        await #expect(throws: OperatorError.self) { try await runtime.purge("PVC db-work-u1-2") }
+    }
+
+    @Test func `a work PVC that may hold a safety backup never expires`() async throws {
+        let record = recordWithStore()
+        let runtime = makeRuntime(makeRecords())
+        await runtime.maintain(record)
+        // Its node is gone, and its agent has never reported to this operator.
+        var lost = try #require(pod("db-work"))
+        lost["spec", "nodeName"] = "gone"
+        server.put(.pods, lost)
+        try await runtime.refresh()
+        advance(seconds: 300)
+        for _ in 0..<3 { await runtime.maintain(record) }
+        #expect(firstWorkClaim?.labels["etcd-operator.dev/trash"] == "true")
+        advance(seconds: 86_400)
+        let expired = await runtime.expiredTrash(of: record)
+        #expect(expired.isEmpty)
+    }
+}
