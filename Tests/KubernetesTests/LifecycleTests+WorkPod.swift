@@ -48,4 +48,54 @@ extension LifecycleTests {
         let expired = await runtime.expiredTrash(of: record)
         #expect(expired.isEmpty)
     }
+
+    /// Gives the work Pod a creation time, and starts its container or not.
+    private func admitWorkPod(isRunning: Bool) throws {
+        var admitted = try #require(pod("db-work"))
+        let now = Timestamp(seconds: server.seconds)
+        admitted["metadata", "creationTimestamp"] = .string(now.description)
+        var container: Object = ["name": "member"]
+        if isRunning { container["state", "running", "startedAt"] = .string(now.description) }
+        admitted["status", "containerStatuses"] = [container]
+        server.put(.pods, admitted)
+    }
+
+    /// The work Pod's label `edit`, after time for replacing the Pod.
+    private func workEdit(_ runtime: PodRuntime, _ record: ClusterRecord) async throws -> String {
+        advance(seconds: 120)
+        await runtime.maintain(record)
+        await runtime.maintain(record)
+        return try #require(pod("db-work")).labels["edit"] ?? "none"
+    }
+
+    @Test func `a running work Pod takes an edit of its settings after the members`() async throws {
+        var record = recordWithStore()
+        let runtime = makeRuntime(makeRecords())
+        await runtime.maintain(record)
+        try admitWorkPod(isRunning: true)
+        let running = pod("db-work")
+        record.accepted.spec.pod.labels = ["edit": "1"]
+        #expect(try await workEdit(runtime, record) == "none")
+        #expect(pod("db-work") == running)
+        record.applied = record.accepted
+        #expect(try await workEdit(runtime, record) == "1")
+    }
+
+    @Test func `a work Pod that cannot start tries the edit, and keeps what works`() async throws {
+        var record = recordWithStore()
+        let runtime = makeRuntime(makeRecords())
+        await runtime.maintain(record)
+        record.accepted.spec.pod.labels = ["edit": "1"]
+        for expected in ["1", "none", "1"] {
+            try admitWorkPod(isRunning: false)
+            #expect(try await workEdit(runtime, record) == expected)
+        }
+        try admitWorkPod(isRunning: true)
+        let running = pod("db-work")
+        #expect(try await workEdit(makeRuntime(makeRecords()), record) == "1")
+        #expect(pod("db-work") == running)
+        // A later edit is unproven again.
+        record.accepted.spec.pod.labels = ["edit": "2"]
+        #expect(try await workEdit(runtime, record) == "none")
+    }
 }

@@ -27,6 +27,8 @@ struct WorkState: Sendable {
     var isAbsenceReported = false
     /// False only if the last report listed none, and no restore could add one after it.
     var mayHoldSafetyBackup = true
+    /// The next Pod gets a `spec.pod` that the members have not proven.
+    var triesLatestSettings = false
 }
 
 /// Observes the work Pod's agent, and sends it orders.
@@ -45,7 +47,8 @@ extension PodRuntime {
             if let node = evidence.pod?.podNodeName { evidence.node = context.node(node) }
             // An outdated Pod lacks the mounts that the record's spec needs.
             if let pod = evidence.pod {
-                isOutdated = pod.annotations[MetadataKey.template] != objects.fingerprint
+                let wanted = workObjects(record, for: pod).fingerprint
+                isOutdated = pod.annotations[MetadataKey.template] != wanted
                 if !isOutdated { report = try await observeWork(in: pod, record) }
             }
         } catch {

@@ -31,11 +31,13 @@ extension PodRuntime {
     }
 
     private func ensureWorkPod(_ record: ClusterRecord) async throws(OperatorError) {
-        let objects = WorkObjects(record, context: context)
-        guard let pod = try await find(.pods, objects.name, in: context.pods(), record) else {
+        let existing = try await find(.pods, record.workPodName, in: context.pods(), record)
+        let objects = workObjects(record, for: existing)
+        guard let pod = existing else {
             try await checkMounts(objects.mounts)
             return try await createWorkPod(objects, record)
         }
+        rememberWorkSettings(of: objects, record)
         var current = objects.currentClaim(in: context.claims())
         if current?.name != pod.workClaimName {
             // The cache may lag behind the Pod's.

@@ -16,18 +16,23 @@ struct WorkObjects: Sendable {
     private let pullPolicy: String?
     let mounts: WorkMounts
 
-    init(_ record: ClusterRecord, context: ClusterContext) {
+    /// - Parameter hasLatestSettings: Use the accepted `spec.pod`, even before it is rolled out.
+    init(_ record: ClusterRecord, context: ClusterContext, hasLatestSettings: Bool = false) {
         self.record = record
         objects = ClusterObjects(record, owner: context.owner)
         pullPolicy = context.pullPolicy
         mounts = WorkMounts(record.accepted.spec)
-        // No rollout applies: the Pod has the operator's image and the latest `spec.pod`.
+        // No rollout applies: the Pod has the operator's image.
         var current = record
         current.members = []
         current.incarnation = 1
         current.applied = record.accepted
         // Its etcd is the members', so that a wrong image in the spec does not stop backups.
         current.applied.spec.engine = record.applied.spec.engine
+        // So is its `spec.pod`, once there are members to prove that it can be scheduled.
+        if record.phase == .bootstrapped, !hasLatestSettings {
+            current.applied.spec.pod = record.applied.spec.pod
+        }
         var unlaunched = record.members[0]
         unlaunched.launch = nil
         unlaunched.next = nil
