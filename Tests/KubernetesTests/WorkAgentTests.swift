@@ -6,15 +6,17 @@ import Machine
 import Planning
 import Storage
 import StorageDoubles
+import Synchronization
 import Testing
 
 /// Jobs that fail once `mayEnd` is open.
 private final class HeldWork: BackupWork {
     let mayEnd = Latch()
+    let failure = Mutex(OperatorError(.store, "the store is full"))
 
     func run(_ job: BackgroundJob) async throws(OperatorError) {
         await mayEnd.wait()
-        throw OperatorError(.store, "the store is full")
+        throw failure.withLock { $0 }
     }
 
     func cancelFetch() async {}
@@ -149,6 +151,37 @@ private final class HeldWork: BackupWork {
         }
         #expect(report.results.first?.failure?.code == .store)
         #expect(report.running.isEmpty)
+    }
+
+    @Test(
+        .timeLimit(.minutes(1)),
+        arguments: [
+            (
+                "add the key to the file named by spec.backup.encryption.keyFile",
+                "add the key to the Secret named by spec.backup.encryption.keySecretRef"
+            ),
+            (
+                "list the backups with `etcd-operator backup list orders`",
+                "list the backups with `kubectl etcd-operator backup list orders`"
+            ),
+            (
+                "run `etcd-operator backup create orders --take-over`",
+                "run `kubectl exec -n default orders-work -- etcd-operator backup create orders "
+                    + "--take-over`"
+            ),
+        ] as [(String, String)]
+    )
+    func `a job's advice names what exists on Kubernetes`(said: String, shown: String) async throws
+    {
+        let what = "/proc/self/exe backup create failed: \(said)"
+        let error = OperatorError(.process, what, at: Self.path + "/backup/create.log")
+        work.failure.withLock { $0 = error }
+        work.mayEnd.open()
+        try observe(record())
+        try await send(.startJob(job: .checkStore), 1)
+        while try observe(record()).results.isEmpty { try await Task.sleep(for: .milliseconds(5)) }
+        let failure = try observe(record()).results[0].failure
+        #expect(failure?.description == "backup create failed: \(shown)")
     }
 
     @Test func `a safety backup is kept only with its hash, and repeatably`() async throws {

@@ -241,6 +241,19 @@ import Testing
         var none = withTrash()
         none.comparisons = []
         #expect(stays(none))
+        let inPods = withTrash().with { record in
+            let old = record.members[0]
+            record.members[0] = ClusterRecord.Member(
+                name: old.name,
+                ordinal: old.ordinal,
+                slot: ClusterRecord.Slot(member: old.name, domain: "orders-peers.default.svc"),
+                id: old.id,
+                launched: true,
+                hasLog: true,
+                launch: old.launch
+            )
+        }
+        #expect(advice(inPods).hasSuffix("Raise spec.storage.size"))
     }
 
     @Test func `rule 9: a backup lets go what members have left on a disk that fills up`() {

@@ -357,6 +357,9 @@ extension ClusterRecord {
 
     package var slots: [Slot] { members.map(\.slot) }
 
+    /// Only for the wording of advice.
+    var isOnKubernetes: Bool { members.contains { $0.slot.domain != nil } }
+
     /// The free slots, least recently used first: a lagging member may still associate an address
     /// with a removed member.
     package func free(_ candidates: [Slot]) -> [Slot] {

@@ -75,7 +75,7 @@ extension ClusterView {
             return record.isRecoveryApproved
                 ? .act(.beginRecovery, because: why) : .refuse(.quorumLost, because: why)
         }
-        let isLocal = record.slots.allSatisfy { $0.domain == nil }
+        let isLocal = !record.isOnKubernetes
         let command =
             isLocal ? "`etcd-operator restore \(record.cluster.argument)`" : "spec.restore"
         let restore =

@@ -33,6 +33,7 @@ extension ClusterView {
         func size(_ trash: [DiskSpace.Trash]) -> Quantity {
             Quantity(bytes: trash.reduce(0) { $0 + $1.bytes })
         }
+        if record.isOnKubernetes { return "Raise spec.storage.size" }
         if disk.trash.isEmpty { return "Free up space; the cluster's trash has nothing to delete" }
         let redundant = redundantTrash(in: disk.trash)
         if redundant.isEmpty {

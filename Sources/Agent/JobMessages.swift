@@ -1,0 +1,72 @@
+import ClusterAPI
+import Controller
+import Planning
+
+/// Restates what jobs report in the terms of Kubernetes. Jobs read `WorkMounts.localSpec`, so they
+/// name files, fields and commands that the cluster's user does not have.
+struct JobMessages: Sendable {
+    /// Applied in order.
+    private let replacements: [(old: String, new: String)]
+
+    init(cluster: ClusterName, pod: String, mounts: WorkMounts) {
+        var pairs: [(old: String, new: String)] = Self.phrases
+        for copy in mounts.copies { pairs.append((copy.path, "Secret \(copy.reference.name)")) }
+        for verb in ["backup list", "describe", "restore"] {
+            pairs.append(("`etcd-operator \(verb) ", "`kubectl etcd-operator \(verb) "))
+        }
+        // The plugin lacks the other commands, or their flags.
+        let exec = "`kubectl exec -n \(cluster.namespace) \(pod) -- etcd-operator "
+        pairs.append(("`etcd-operator ", exec))
+        replacements = pairs
+    }
+
+    private static let phrases: [(old: String, new: String)] = [
+        ("/proc/self/exe ", ""),
+        ("s3.credentialsFile", "s3.credentialsSecretRef"),
+        ("s3.caFile", "s3.caSecretRef"),
+        ("the file named by", "the Secret named by"),
+        ("encryption.keyFile", "encryption.keySecretRef"),
+        (
+            "the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+            "spec.backup.serviceAccountName"
+        ),
+        ("this machine's clock (`timedatectl set-ntp true`)", "the clock of the work Pod's node"),
+        ("on another machine or from another state directory", "by another installation"),
+        ("free up space on its file system", "expand the PVC that holds it"),
+    ]
+
+    func restate(_ report: inout WorkReport) {
+        report.problem = restated(report.problem)
+        report.pruneWarning = restated(report.pruneWarning)
+        if let failure = report.prepared?.failure { report.prepared?.failure = text(failure) }
+        if let failure = report.lastDrill?.failure { report.lastDrill?.failure = text(failure) }
+        if var backups = report.backups {
+            backups.failure = restated(backups.failure)
+            backups.logLoss = restated(backups.logLoss)
+            backups.problems = backups.problems.map { text($0) }
+            backups.warnings = backups.warnings.map { text($0) }
+            if let failure = backups.log?.failure { backups.log?.failure = text(failure) }
+            if let failure = backups.drill?.failure { backups.drill?.failure = text(failure) }
+            report.backups = backups
+        }
+        for index in report.results.indices {
+            guard let error = report.results[index].failure else { continue }
+            // The image has no program to read a job's log with, and `what` has its last line.
+            let place = error.place.hasSuffix(".log") ? "" : text(error.place)
+            report.results[index].failure = OperatorError(
+                error.code,
+                text(error.what),
+                at: place,
+                remedy: text(error.remedy)
+            )
+        }
+    }
+
+    private func restated(_ message: String?) -> String? { message.map { text($0) } }
+
+    private func text(_ message: String) -> String {
+        var result = message
+        for (old, new) in replacements { result = result.replacing(old, with: new) }
+        return result
+    }
+}
