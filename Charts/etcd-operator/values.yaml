@@ -17,7 +17,7 @@ replicas: 2
 watchNamespaces: []
 
 crds:
-  # Install and upgrade the CRD with the release. It is kept on uninstall.
+  # Install and upgrade the CRDs with the release. They are kept on uninstall.
   install: true
 
 # Prometheus metrics at /metrics on each Pod's IP address, without authentication.

@@ -62,7 +62,7 @@ package final class RestoreDrill: Sendable {
             isEtcd = !launch.isEmbedded
             usesTLS = !launch.isEmbedded || launch.tls != nil
         } else if programs.path(of: engine).isEmpty {
-            // An etcd that comes from an image has no binary in the work Pod.
+            // The spec names only an image. The work Pod installs it once it is rolled out.
             program = programs.embeddedPath
             isEtcd = false
             usesTLS = true
