@@ -6,7 +6,11 @@ enum ScenarioOperator {
     static let namespace = ScenarioNamespace(name: "etcd-operator-e2e")
 
     /// Installs or upgrades the chart and waits for its Pods. A new `marker` restarts them.
-    static func install(image: String, marker: String = "installed") async throws {
+    static func install(
+        image: String,
+        marker: String = "installed",
+        options: [String] = []
+    ) async throws {
         guard let colon = image.lastIndex(of: ":"), !image[colon...].contains("/") else {
             throw ScenarioFailure("the image \(image) has no tag; use NAME:TAG")
         }
@@ -18,7 +22,18 @@ enum ScenarioOperator {
             "--set-string=image.tag=\(image[colon...].dropFirst())",
             "--set-string=podAnnotations.marker=\(marker)",
         ]
-        try await ScenarioNamespace.run("helm", arguments)
+        try await ScenarioNamespace.run("helm", arguments + options)
+    }
+
+    /// Upgrades the release with one value, until the next scenario, and waits for a new leader.
+    static func set(_ value: String) async throws {
+        guard let image = environment("E2E_IMAGE") else { throw ScenarioFailure("no E2E_IMAGE") }
+        let old: [String] = try await pods().map { $0.uid }
+        try await install(image: image, options: ["--set=\(value)"])
+        try await pollKubernetes("a new operator Pod holds the Lease") {
+            guard let holder = try await leader() else { return false }
+            return !old.contains(holder.uid)
+        }
     }
 
     static func pods() async throws -> [ScenarioPod] {

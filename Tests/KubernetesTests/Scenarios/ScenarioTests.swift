@@ -223,7 +223,7 @@ extension ScenarioTests {
     }
 
     /// Runs a verb of .ci/kube-lab, which takes the number of a node such as `node2`.
-    private func lab(_ verb: String, on node: String, _ arguments: [String]) async throws {
+    func lab(_ verb: String, on node: String, _ arguments: [String]) async throws {
         let command = try #require(environment("KUBE_LAB_COMMAND"))
         let number = String(node.dropFirst("node".count))
         try await ScenarioNamespace.run(command, [verb, number] + arguments)
