@@ -5,6 +5,11 @@ package struct EtcdUser: Hashable, Sendable, CustomStringConvertible, CustomRefl
     /// `NAME:PASSWORD` before white space was removed, tried second: a password may contain it.
     package var untrimmedLine: String?
 
+    package init(name: String, password: String) {
+        self.name = name
+        self.password = password
+    }
+
     /// `NAME:PASSWORD`, as `etcdctl --user` takes it. Nil where one of the two is missing.
     package init?(parsing text: some StringProtocol) {
         guard let colon = text.firstIndex(of: ":") else { return nil }

@@ -1,3 +1,4 @@
+package import Controller
 package import EtcdClient
 package import NIOCore
 package import TLS
@@ -28,5 +29,11 @@ package struct ClusterAccess: Sendable {
     /// A client for long streams, which notices a member that hangs. The caller closes it.
     package func streamingClient(of url: String, group: any EventLoopGroup) -> EtcdClient {
         .forSnapshots(endpoint: url, group: group, user: user, tls: tls)
+    }
+}
+
+extension EtcdUser {
+    package init(_ account: Account) {
+        self.init(name: account.name, password: account.password)
     }
 }

@@ -183,6 +183,8 @@ extension Executor {
             return .notYet("a process from the previous attempt has not exited yet")
         }
         let seed = next.members[0]
+        let auth = record.accepted.spec.auth
+        if auth.enabled == true { _ = try await passwords?.save(for: auth) }
         do throws(OperatorError) {
             try await volumes.seed(seed, from: snapshot, token: source.token, in: record)
         } catch {

@@ -11,6 +11,8 @@ package struct Executor: Sendable {
     let programs: any ProgramStore
     /// Nil if the runtime supports no TLS.
     let certificates: (any Certificates)?
+    /// Nil if the runtime cannot manage authentication.
+    let passwords: (any Passwords)?
     let clocks: Clocks
     /// Never returns the same value twice.
     let newUID: @Sendable () -> String
@@ -23,6 +25,7 @@ package struct Executor: Sendable {
         members: any Members,
         programs: any ProgramStore,
         certificates: (any Certificates)? = nil,
+        passwords: (any Passwords)? = nil,
         clocks: Clocks,
         newUID: @escaping @Sendable () -> String = randomUID,
         logger: Logger
@@ -33,6 +36,7 @@ package struct Executor: Sendable {
         self.members = members
         self.programs = programs
         self.certificates = certificates
+        self.passwords = passwords
         self.clocks = clocks
         self.newUID = newUID
         self.logger = logger

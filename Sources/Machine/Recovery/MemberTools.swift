@@ -118,6 +118,7 @@ package struct MemberTools: RecoveryTools {
             arguments += ["--bump-revision", "\(member.salvaged.bump)", "--mark-compacted"]
         }
         if member.disablesAuth { arguments.append("--disable-auth") }
+        if let file = member.rootUsersFile { arguments += ["--set-root-users", file] }
         if !member.salvaged.hasHash { arguments.append("--skip-hash-check") }
         _ = try await runner.run(programs.embeddedPath, arguments, log: member.log)
     }

@@ -46,6 +46,8 @@ package struct FirstMember: Hashable, Sendable {
     package var isEtcd: Bool
     /// Everybody is let in, whatever the snapshot says of users.
     package var disablesAuth = false
+    /// A file of `name:password` lines. Each becomes a root user, and authentication is enabled.
+    package var rootUsersFile: String?
     package var log: String
 
     package init(
@@ -57,6 +59,7 @@ package struct FirstMember: Hashable, Sendable {
         token: String,
         isEtcd: Bool,
         disablesAuth: Bool = false,
+        rootUsersFile: String? = nil,
         log: String
     ) {
         self.snapshot = snapshot
@@ -67,6 +70,7 @@ package struct FirstMember: Hashable, Sendable {
         self.token = token
         self.isEtcd = isEtcd
         self.disablesAuth = disablesAuth
+        self.rootUsersFile = rootUsersFile
         self.log = log
     }
 }

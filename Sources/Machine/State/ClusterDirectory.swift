@@ -13,6 +13,7 @@ package import Storage
 ///     events.jsonl         what happened, as `etcd-operator events` shows it
 ///     underway.json        changes under way, for the journal of the next operator
 ///     pki/                 CertificateDirectory
+///     passwords            PasswordFile
 ///     backup/              BackupDirectory
 ///     restore/             what a restore begins with (PreparedRestore)
 ///     recovery/            copies that a recovery works on

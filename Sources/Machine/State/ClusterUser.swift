@@ -1,6 +1,7 @@
 import Backup
 import ClusterAPI
 package import Controller
+import Credentials
 package import EtcdClient
 package import MemberClient
 package import NIOCore
@@ -8,23 +9,13 @@ import NIOPosix
 import Storage
 
 extension ClusterDirectory {
-    /// Who the operator is to members that ask for a name: what `spec.auth.credentialsFile` says at
-    /// this moment. Nil where the spec names no file.
+    /// The user that the operator logs in as: the one in `spec.auth.credentialsFile`, or else its
+    /// own. Nil if there is neither. Both are read anew each time.
     package func user() throws(OperatorError) -> EtcdUser? {
-        guard let path = try resourceWithoutStatus()?.spec.auth.credentialsFile else { return nil }
-        try checkSecret(path)
-        let bytes = try onDisk { () throws(DiskError) in
-            try FileDisk().read(path, maxSize: 64 << 10)
+        if let path = try resourceWithoutStatus()?.spec.auth.credentialsFile {
+            return try etcdUser(at: path)
         }
-        guard let user = etcdUser(inFile: bytes) else {
-            throw OperatorError(
-                .refused,
-                "the credentials file must contain one line with a user name and password",
-                at: path,
-                remedy: "use the format NAME:PASSWORD, as for `etcdctl --user`"
-            )
-        }
-        return user
+        return try passwords.users().map { EtcdUser($0.operator) }
     }
 
     /// The value for `ETCDCTL_USER`. etcdctl tries only one password, so white space around it is
@@ -42,6 +33,25 @@ extension ClusterDirectory {
         }
         return "\(user.name):\(user.password)"
     }
+}
+
+/// Reads a credentials file.
+func etcdUser(at path: String) throws(OperatorError) -> EtcdUser {
+    guard let user = etcdUser(inFile: try readSecret(path)) else {
+        throw OperatorError(
+            .refused,
+            "the credentials file must contain one line with a user name and password",
+            at: path,
+            remedy: "use the format NAME:PASSWORD, as for `etcdctl --user`"
+        )
+    }
+    return user
+}
+
+/// Reads a small file that only its owner may have access to.
+func readSecret(_ path: String) throws(OperatorError) -> [UInt8] {
+    try checkSecret(path)
+    return try onDisk { () throws(DiskError) in try FileDisk().read(path, maxSize: 64 << 10) }
 }
 
 /// The user in a credentials file, without stray white space; nil unless the file has exactly one

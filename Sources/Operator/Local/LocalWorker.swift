@@ -60,6 +60,7 @@ package struct LocalWorker: Sendable {
             members: members,
             programs: programs,
             certificates: certificates ?? CertificateManager(store: pki, delivery: pki),
+            passwords: PasswordManager(store: directory.passwords),
             clocks: clocks,
             newUID: newUID,
             logger: logger

@@ -1,0 +1,46 @@
+package import ClusterAPI
+
+/// Keeps the passwords of the etcd users that the operator manages. It is used only while
+/// `spec.auth.enabled` is set.
+package protocol Passwords: Sendable {
+    /// The accounts that the spec asks for, as far as their passwords are known. It writes nothing,
+    /// and is called in every reconcile.
+    func accounts(for auth: ClusterSpec.Auth) async throws(OperatorError) -> Accounts
+
+    /// Generates the passwords that are missing, and saves them all durably. No password is set in
+    /// a cluster, or written to restored data, before this has returned it.
+    func save(for auth: ClusterSpec.Auth) async throws(OperatorError) -> [Account]
+}
+
+/// An etcd user that has the root role, with its password.
+package struct Account: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
+    package static let rootName = "root"
+    package static let operatorName = "etcd-operator"
+
+    package let name: String
+    package let password: String
+
+    package init(name: String, password: String) {
+        self.name = name
+        self.password = password
+    }
+
+    /// Without the password, wherever it is printed.
+    package var description: String { name }
+    package var customMirror: Mirror { Mirror(self, children: ["name": name]) }
+}
+
+package struct Accounts: Hashable, Sendable {
+    /// An account whose password is yet to be generated is left out.
+    package var known: [Account]
+    /// The store has exactly these, and they include root and the operator's user.
+    package var areSaved: Bool
+    /// Why a password that the spec names is not used. The saved one stays in effect.
+    package var problem: String?
+
+    package init(known: [Account], areSaved: Bool, problem: String? = nil) {
+        self.known = known
+        self.areSaved = areSaved
+        self.problem = problem
+    }
+}

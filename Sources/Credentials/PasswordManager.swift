@@ -1,0 +1,86 @@
+package import ClusterAPI
+package import Controller
+
+/// Decides which passwords a cluster's managed users have.
+///
+/// A password that the spec names comes first, then the saved one. Only a user that has neither
+/// gets a generated one, so removing `rootPassword` from the spec changes nothing.
+package struct PasswordManager: Passwords {
+    private let store: any PasswordStore
+
+    /// bcrypt ignores the rest, and newer etcd releases reject it.
+    private static let maxPasswordBytes = 72
+
+    package init(store: any PasswordStore) {
+        self.store = store
+    }
+
+    package func accounts(for auth: ClusterSpec.Auth) async throws(OperatorError) -> Accounts {
+        let saved = try await store.rootUsers()
+        let named: [Account]
+        do throws(OperatorError) {
+            named = try await namedAccounts(auth)
+        } catch {
+            // A generated password must not take the place of one that cannot be read.
+            guard let saved else { throw error }
+            return Accounts(known: saved.accounts, areSaved: true, problem: error.description)
+        }
+        let kept: [Account] = saved.map { [$0.root, $0.operator] } ?? []
+        let known = named + kept.filter { old in !named.contains { $0.name == old.name } }
+        return Accounts(known: known, areSaved: saved != nil && RootUsers(known) == saved)
+    }
+
+    package func save(for auth: ClusterSpec.Auth) async throws(OperatorError) -> [Account] {
+        let wanted = try await accounts(for: auth)
+        // Of two accounts with one name, the first counts.
+        let generated = [Account.rootName, Account.operatorName].map { name in
+            Account(name: name, password: Self.newPassword())
+        }
+        guard let users = RootUsers(wanted.known + generated) else {
+            fatalError("the generated accounts include root and the operator's user")
+        }
+        if !wanted.areSaved { try await store.save(users) }
+        return users.accounts
+    }
+
+    /// The accounts whose passwords the spec names.
+    private func namedAccounts(_ auth: ClusterSpec.Auth) async throws(OperatorError) -> [Account] {
+        var accounts: [Account] = []
+        if let path = auth.credentialsFile {
+            accounts.append(try await store.credentials(inFile: path))
+        }
+        guard auth.enabled == true, auth.rootPassword != ClusterSpec.Auth.RootPassword() else {
+            return accounts
+        }
+        let text = try await store.read(auth.rootPassword)
+        let root = Account(name: Account.rootName, password: try Self.password(in: text))
+        guard let listed = accounts.first, listed.name == root.name else { return accounts + [root] }
+        guard listed == root else {
+            throw OperatorError(
+                .refused,
+                "spec.auth.rootPassword and spec.auth.credentialsFile give root different passwords",
+                remedy: "make them equal, or remove one of the fields"
+            )
+        }
+        return accounts
+    }
+
+    /// Editors and `echo` add a line break, which is not part of the password.
+    private static func password(in text: String) throws(OperatorError) -> String {
+        let lines = text.split(whereSeparator: \.isNewline)
+        guard lines.count == 1, lines[0].utf8.count <= maxPasswordBytes,
+            !lines[0].unicodeScalars.contains(where: { $0.value < 0x20 || $0.value == 0xFFFD })
+        else {
+            throw OperatorError(
+                .refused,
+                "spec.auth.rootPassword does not hold a usable password",
+                remedy: "write one line of 1 to \(maxPasswordBytes) bytes of UTF-8, without "
+                    + "control characters"
+            )
+        }
+        return String(lines[0])
+    }
+
+    /// 192 bits from the system's secure generator, in hexadecimal.
+    private static func newPassword() -> String { randomUID() + randomUID() + randomUID() }
+}
