@@ -180,6 +180,9 @@ package struct RestoreJob: Sendable {
         // the newer writes in the store would only lose them.
         if record.recovery == nil || RestoreOrigin(id: prepared.id) != .dataLoss {
             try traits.checkAuthentication(of: prepared.source, spec, record)
+            if traits.embeddedAuth(spec, record) == .kept, spec.auth.allowsUnauthenticated != true {
+                try await checkEnforcement(for: prepared.source, record)
+            }
         }
         guard traits.needsRecentEngine else { return }
         // The first restored member runs the binary of any one of the present members.
@@ -192,6 +195,24 @@ package struct RestoreJob: Sendable {
         for binary in binaries {
             let engine = try await programs.version(of: binary)
             try traits.checkVersion(of: prepared.source, engine: engine)
+        }
+    }
+
+    /// Throws if a member is pinned to an `etcd-member` that would serve the data to any client.
+    private func checkEnforcement(
+        for source: String,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) {
+        for member in record.members {
+            guard let launch = member.lastGood ?? member.launch, launch.isEmbedded else { continue }
+            let binary = try programs.path(of: launch, in: record)
+            if try await tools.enforcesAuthentication(binary) { continue }
+            throw OperatorError(
+                .refused,
+                "\(source) has authentication enabled, which the etcd-member release of "
+                    + "\(member.name) does not enforce",
+                remedy: "upgrade the members first, or set spec.auth.allowUnauthenticated to true"
+            )
         }
     }
 

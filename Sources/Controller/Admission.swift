@@ -5,11 +5,9 @@ package import Planning
 /// stays in force.
 package struct Admission: Sendable {
     private let programs: any ProgramStore
-    private let members: any Members
 
-    package init(programs: any ProgramStore, members: any Members) {
+    package init(programs: any ProgramStore) {
         self.programs = programs
-        self.members = members
     }
 
     /// Why the cluster cannot take this spec; empty if it can.
@@ -34,20 +32,18 @@ package struct Admission: Sendable {
             }
         }
         var problems = EtcdCluster.schema.problems(of: transition)
-        if wanted.isEmbedded, !old.isEmbedded,
-            await members.requiresAuthentication(at: record.voters.map(\.clientURL))
+        // A new binary would refuse the members' data. Reverting an earlier edit stays possible.
+        if wanted.isEmbedded, wanted.renewsProgram(of: old),
+            wanted.renewsProgram(of: record.applied.spec),
+            status?.condition(.authenticationEnforced) != nil
         {
-            let path = "spec.engine.type"
+            let message =
+                "this change would upgrade etcd-member, but \(unenforcedAuthentication); undo it, "
+                + "then \(unenforcedAuthenticationRemedy)"
             problems.append(
-                SpecProblem(severity: .error, path: path, message: embeddedCannotJoin, mark: nil)
+                SpecProblem(severity: .error, path: "spec.auth", message: message, mark: nil)
             )
         }
         return problems
     }
 }
-
-/// Why embedded members cannot join a cluster that has authentication enabled. Consent would not
-/// help: they can apply neither its auth log entries nor the operator's logins.
-let embeddedCannotJoin =
-    "authentication is enabled, which embedded members do not support; use spec.engine.type etcd "
-    + "with spec.auth.credentialsFile, or run `etcdctl auth disable` first"

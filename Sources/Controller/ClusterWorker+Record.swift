@@ -96,7 +96,7 @@ extension ClusterWorker {
         guard wanted.spec != known.accepted.spec, known.phase != .planned else { return wanted }
         // Without a status, only the checks that need one are skipped.
         let status = try? await records.status()
-        let admission = Admission(programs: executor.programs, members: executor.members)
+        let admission = Admission(programs: executor.programs)
         let problems = await admission.problems(of: wanted.spec, in: known, status)
         if let first = problems.first { throw first }
         return wanted

@@ -41,10 +41,12 @@ package actor ClusterWorker {
     var commands = CommandQueue()
     var backgroundStep: BackgroundStep?
     var authenticationCheck = AuthenticationCheck()
+    var authObserver = AuthObserver()
     /// The first member of a rebuilt cluster, until it is started. Its record says `launched`
     /// from the beginning, because it must never start with an empty data directory.
     var unstartedSeed: String?
     private var consecutiveFailures = 0
+    private var lastAuth: AuthObservation?
 
     /// - Parameters:
     ///   - executor: The worker observes and reports through the executor's ports.
@@ -196,11 +198,15 @@ package actor ClusterWorker {
             seen.certificates = await executor.certificates?.reconcile(known, at: now.wall)
         }
         if let jump = observer.history.clockJump(at: now) { await reporter.reportClockJump(jump) }
-        return await observer.observe(
+        var report = await observer.observe(
             seen,
             lastStatus: statusWriter.last,
             mayReuseProbes: mayReuseProbes
         )
+        // The restart of an exited member must not wait for members that are electing a leader.
+        report.seen.auth = report.reusedProbes ? lastAuth : await observeAuth(report.seen)
+        lastAuth = report.seen.auth
+        return report
     }
 
     private func planAndPersistFacts(_ seen: inout Observation) async -> Plan {

@@ -54,11 +54,13 @@ package struct PasswordManager: Passwords {
         }
         let text = try await store.read(auth.rootPassword)
         let root = Account(name: Account.rootName, password: try Self.password(in: text))
-        guard let listed = accounts.first, listed.name == root.name else { return accounts + [root] }
+        guard let listed = accounts.first, listed.name == root.name else {
+            return accounts + [root]
+        }
         guard listed == root else {
             throw OperatorError(
                 .refused,
-                "spec.auth.rootPassword and spec.auth.credentialsFile give root different passwords",
+                "spec.auth.rootPassword and the credentials file give root different passwords",
                 remedy: "make them equal, or remove one of the fields"
             )
         }

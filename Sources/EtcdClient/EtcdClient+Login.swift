@@ -86,7 +86,7 @@ extension EtcdClient {
             let response: AuthenticateResponse = try decode(answer)
             return response.token
         } catch {
-            // Members of ours have no users.
+            // Older etcd-member releases have no Auth service.
             let letsEverybodyIn =
                 error.code == .unimplemented
                 || error.message.contains("authentication is not enabled")

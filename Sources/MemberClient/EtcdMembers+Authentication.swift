@@ -1,10 +1,12 @@
+package import Controller
 import EtcdClient
 import EtcdProto
 import FoundationEssentials
+import GRPC
 import NIOCore
 
 extension EtcdMembers {
-    package func requiresAuthentication(at urls: [String]) async -> Bool {
+    package func requiresAuthentication(at urls: [String]) async -> Bool? {
         var request = RangeRequest()
         request.key = Data("health".utf8)
         // A member can then respond without a leader.
@@ -18,12 +20,96 @@ extension EtcdMembers {
                 isRefused = false
             } catch {
                 // After any other error the next member decides.
-                let texts = ["user name is empty", "permission denied"]
+                let texts = ["user name is empty", "permission denied", "user name not found"]
                 if texts.contains(where: "\(error.status)".contains) { isRefused = true }
             }
             await client.close()
             if let isRefused { return isRefused }
         }
-        return false
+        return nil
+    }
+
+    package func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
+        let client = temporaryClient(of: url, as: account)
+        var login = Login.notRequired
+        var failure: MemberError?
+        do throws(EtcdClientError) {
+            try await client.logIn(through: client, timeout: EtcdClient.defaultTimeout)
+            if await client.isIntroduced {
+                // Only the root role may list users.
+                let request = AuthUserListRequest()
+                let _: AuthUserListResponse = try await client.call("Auth/UserList", request)
+                login = .root
+            }
+        } catch {
+            let text = error.status.message
+            if text.contains("no password user") {
+                login = .passwordless
+            } else if text.contains("authentication failed") || text.contains("permission denied") {
+                login = .rejected
+            } else {
+                failure = MemberError(error)
+            }
+        }
+        await client.close()
+        if let failure { throw failure }
+        return login
+    }
+
+    package func administer(
+        _ change: AuthChange,
+        as admin: Account?,
+        through url: String
+    ) async throws(MemberError) {
+        let client = temporaryClient(of: url, as: admin)
+        var failure: MemberError?
+        do throws(EtcdClientError) {
+            try await client.logIn(through: client, timeout: EtcdClient.defaultTimeout)
+            try await client.perform(change)
+        } catch {
+            failure = MemberError(error)
+        }
+        await client.close()
+        if let failure { throw failure }
+    }
+
+    /// A client with the operator's certificate and this account. The caller closes it.
+    private func temporaryClient(of url: String, as account: Account?) -> EtcdClient {
+        let user = account.map { EtcdUser($0) }
+        return ClusterAccess(user: { user }, tls: access.tls).client(of: url, group: group)
+    }
+}
+
+extension EtcdClient {
+    fileprivate func perform(_ change: AuthChange) async throws(EtcdClientError) {
+        let rootRole = "root"
+        switch change {
+        case .addRootRole:
+            var request = AuthRoleAddRequest()
+            request.name = rootRole
+            let _: AuthRoleAddResponse = try await call("Auth/RoleAdd", request)
+        case .addUser(let account):
+            var request = AuthUserAddRequest()
+            request.name = account.name
+            request.password = account.password
+            // As etcdctl sends it.
+            request.options = AuthpbUserAddOptions()
+            let _: AuthUserAddResponse = try await call("Auth/UserAdd", request)
+        case .setPassword(let account):
+            var request = AuthUserChangePasswordRequest()
+            request.name = account.name
+            request.password = account.password
+            let operation = "Auth/UserChangePassword"
+            let _: AuthUserChangePasswordResponse = try await call(operation, request)
+        case .grantRootRole(let user):
+            var request = AuthUserGrantRoleRequest()
+            request.user = user
+            request.role = rootRole
+            let _: AuthUserGrantRoleResponse = try await call("Auth/UserGrantRole", request)
+        case .enable:
+            let _: AuthEnableResponse = try await call("Auth/AuthEnable", AuthEnableRequest())
+        case .disable:
+            let _: AuthDisableResponse = try await call("Auth/AuthDisable", AuthDisableRequest())
+        }
     }
 }

@@ -280,7 +280,10 @@ extension MemberError {
             ),
             (
                 .alreadyDone,
-                ["required revision has been compacted", "can only promote a learner member"]
+                [
+                    "required revision has been compacted", "can only promote a learner member",
+                    "role name already exists", "user name already exists",
+                ]
             ),
             (.unclear, ["timed out", "deadline exceeded", "Unavailable", "Canceled"]),
         ]

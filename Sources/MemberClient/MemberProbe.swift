@@ -109,6 +109,11 @@ struct MemberProbe {
                 probe.verdict = .unknown
                 probe.message = "two different members respond at this address"
             }
+            // etcd took the certificate's name as the user, and would refuse every other request.
+            if reader == nil, await !client.isIntroduced {
+                probe.verdict = .denied
+                probe.message = "permission denied, and the operator has no password"
+            }
         } catch {
             // The alarm CORRUPT forbids reads; whoever says so takes part in the quorum that did.
             if probe.verdict == .servingWithAlarm, "\(error.status)".contains("corrupt") {

@@ -25,6 +25,7 @@ package struct Planner {
         { $0.bootstrap(&$1) },
         { $0.rollBack($1) },
         { $0.startStoppedMembers(&$1) },
+        { cluster, _ in cluster.authenticate() },
         { $0.handleQuorumLoss(&$1) },
         { cluster, _ in cluster.awaitLongStep() },
         // Heal.

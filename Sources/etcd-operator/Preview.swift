@@ -26,7 +26,7 @@ struct Preview {
         do throws(SpecProblem) {
             let spec = try wanted.cluster(for: record).spec
             if spec == record.accepted.spec { return [] }
-            let admission = Admission(programs: programs, of: directory.cluster(wanted.name))
+            let admission = Admission(programs: programs)
             return await admission.problems(of: spec, in: record, status)
         } catch {
             return [error]

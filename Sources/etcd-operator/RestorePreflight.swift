@@ -73,12 +73,12 @@ struct RestorePreflight {
         try traits?.checkAuthentication(of: source, spec, record)
         if let engine { try traits?.checkVersion(of: source, engine: engine) }
         let worstCase = traits ?? DatabaseTraits(isAuthEnabled: mayHaveAuth)
-        if worstCase.dropsAuthentication(spec, record) {
-            let cause = traits == nil ? "if \(source) has" : "because \(source) has"
-            let effect =
-                spec.auth.allowsUnauthenticated == true
-                ? "embedded members will serve it to any client without a password"
-                : "the operator will refuse it unless spec.auth.allowUnauthenticated is true"
+        let cause = traits == nil ? "if \(source) has" : "because \(source) has"
+        let outcome = worstCase.embeddedAuth(spec, record)
+        if outcome == .disabled {
+            Self.warn("\(cause) authentication enabled, the restore will turn it off")
+        } else if outcome == .kept, !spec.auth.hasCredentials {
+            let effect = "the operator will refuse it unless spec.auth says what to do with it"
             Self.warn("\(cause) authentication enabled, \(effect)")
         }
         guard let backup, let engine else { return }

@@ -11,8 +11,7 @@ package struct Conversion: Sendable {
             case .tls: "TLS WILL BE OFF, so traffic is unencrypted and certificates are not checked"
             case .authentication:
                 "AUTHENTICATION WILL BE OFF, so any client can read and write every key; to enable "
-                    + "it, use --binary, run `etcdctl auth enable` and set "
-                    + "spec.auth.credentialsFile"
+                    + "it, set spec.tls.mode and spec.auth.enabled"
             case .backups:
                 "NO BACKUPS WILL BE TAKEN until you set spec.backup.store and spec.backup.schedule"
             }

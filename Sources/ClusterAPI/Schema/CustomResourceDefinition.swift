@@ -137,6 +137,7 @@ extension CustomResourceDefinition {
         guard let field = schema.statusField(path) else { return .map([:]) }
         let description: FieldTree = .map(["description": .text(field.summary)])
         switch field.kind {
+        case .boolean: return .map(["type": "boolean"]).adding(description)
         case .integer: return .map(["type": "integer", "format": "int64"]).adding(description)
         case .text: return .map(["type": "string"]).adding(description)
         case .choice(let words):

@@ -125,6 +125,9 @@ package struct ClusterSpec: Hashable, Sendable {
         package var allowsUnauthenticated: Bool?
 
         package init() {}
+
+        /// The spec names the user that the operator logs in as.
+        package var hasCredentials: Bool { credentialsFile != nil }
     }
 
     /// When the operator does something about a member that does not serve.

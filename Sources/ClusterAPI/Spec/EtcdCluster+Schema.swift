@@ -257,16 +257,17 @@ extension EtcdCluster {
             optional: \.spec.auth.credentialsFile,
             .path,
             "Path to a file with one line, NAME:PASSWORD, for an etcd user with the root role. "
-                + "Only the file's owner may have read access. The operator authenticates as this "
-                + "user after `etcdctl auth enable`; without it, the operator can only start and "
-                + "monitor such members. Update the file immediately after changing the password."
+                + "Only the file's owner may have read access. The operator logs in as this user. "
+                + "If spec.auth.enabled is true, it also creates the user and sets this password; "
+                + "otherwise, update the file immediately after changing the password."
         ),
         .boolean(
             "spec.auth.allowUnauthenticated",
             optional: \.spec.auth.allowsUnauthenticated,
-            "If true, data that has authentication enabled may be restored into members that do "
-                + "not enforce it, as embedded members do not. Any client can then read and write "
-                + "every key. Otherwise such a restore is refused, even an automatic one."
+            "If true, a restore into embedded members turns off the authentication in the restored "
+                + "data, unless other fields of spec.auth provide a login. Any client can then "
+                + "read and write every key. With none of these fields, such a restore is "
+                + "refused, even an automatic one."
         ),
         .duration(
             "spec.healing.unhealthyAfter",

@@ -41,6 +41,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var lastDataLoss: DataLossStatus?
     /// Nil if the cluster uses no TLS.
     package var tls: TLSStatus?
+    /// Nil while unknown, and if the cluster uses neither authentication nor TLS.
+    package var auth: AuthStatus?
 
     package init(
         phase: String = "Pending",

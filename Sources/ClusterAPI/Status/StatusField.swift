@@ -3,6 +3,7 @@
 /// together.
 package struct StatusField: Sendable {
     package enum Kind: Hashable, Sendable {
+        case boolean
         case integer
         case text
         case choice([String])
@@ -17,6 +18,7 @@ package struct StatusField: Sendable {
         /// For `explain`.
         package var name: String {
             switch self {
+            case .boolean: "boolean"
             case .integer: "integer"
             case .text, .choice, .time: "string"
             case .texts: "[]string"
@@ -28,7 +30,7 @@ package struct StatusField: Sendable {
         package var isGroup: Bool {
             switch self {
             case .object, .list: true
-            case .integer, .text, .choice, .time, .texts: false
+            case .boolean, .integer, .text, .choice, .time, .texts: false
             }
         }
     }

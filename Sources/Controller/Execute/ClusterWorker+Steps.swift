@@ -97,10 +97,14 @@ extension ClusterWorker {
             outcome = try await executor.run(step, &after, cluster, source: source, seen)
         } catch {
             if let after { record = .read(after) }
+            if step.changesAuth {
+                authObserver.recordStep(failure: error.description, at: clocks.monotonicNow())
+            }
             await handleFailure(error, of: step, reason, isFirstStart: isFirstStart)
             return nil
         }
         if let after { record = .read(after) }
+        if step.changesAuth { authObserver.recordStep(failure: nil, at: clocks.monotonicNow()) }
         let change = StepChange(from: before, to: after)
         await handleOutcome(outcome, of: step, reason, change, isFirstStart: isFirstStart)
         return outcome
@@ -248,6 +252,10 @@ extension Step {
         case .salvage, .buildSeed, .retireOld: true
         default: false
         }
+    }
+
+    fileprivate var changesAuth: Bool {
+        self == .enableAuthentication || self == .updateRootUsers || self == .disableAuthentication
     }
 
     fileprivate var isMutation: Bool { self != .compareHashes }

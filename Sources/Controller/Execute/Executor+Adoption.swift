@@ -11,10 +11,6 @@ extension Executor {
         source: String,
         replacing planned: ClusterRecord?
     ) async throws(OperatorError) -> ClusterRecord {
-        if cluster.spec.isEmbedded, await members.requiresAuthentication(at: [endpoint]) {
-            let what = "cannot adopt the cluster: \(embeddedCannotJoin)"
-            throw OperatorError(.refused, what, at: endpoint)
-        }
         let list: MemberList
         do throws(MemberError) {
             list = try await members.list(from: endpoint)

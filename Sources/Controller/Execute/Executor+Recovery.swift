@@ -183,8 +183,10 @@ extension Executor {
             return .notYet("a process from the previous attempt has not exited yet")
         }
         let seed = next.members[0]
-        let auth = record.accepted.spec.auth
-        if auth.enabled == true { _ = try await passwords?.save(for: auth) }
+        if record.accepted.spec.auth.enabled == true {
+            guard let passwords else { throw OperatorError.authUnsupported }
+            _ = try await passwords.save(for: record.accepted.spec.auth)
+        }
         do throws(OperatorError) {
             try await volumes.seed(seed, from: snapshot, token: source.token, in: record)
         } catch {

@@ -178,6 +178,9 @@ package struct Executor: Sendable {
                 try await disarm(alarms, record, seen)
             }
 
+        case .enableAuthentication, .updateRootUsers: return try await enableAuthentication(seen)
+        case .disableAuthentication: return try await disableAuthentication(seen)
+
         case .beginRollout(let target): return try await beginRollout(to: target, &record, seen)
         case .update(let name): return try await updateMember(name, &record)
         case .reconfigure(let name, let keepsEngine):

@@ -12,7 +12,18 @@ package protocol Members: Sendable {
     func greet(_ urls: [String]) async -> [Probe]
 
     /// Whether the first of these members that can decide it refuses a read without credentials.
-    func requiresAuthentication(at urls: [String]) async -> Bool
+    /// Nil if none can.
+    func requiresAuthentication(at urls: [String]) async -> Bool?
+
+    /// Tries a name and password, whichever the operator normally uses.
+    func logIn(as account: Account, at url: String) async throws(MemberError) -> Login
+
+    /// - Parameter admin: Nil while authentication is off.
+    func administer(
+        _ change: AuthChange,
+        as admin: Account?,
+        through url: String
+    ) async throws(MemberError)
 
     /// The member list, confirmed by a quorum.
     func list(from url: String) async throws(MemberError) -> MemberList
@@ -53,7 +64,7 @@ package protocol Members: Sendable {
 
 extension Members {
     /// For members that have no users, as in the simulator.
-    package func requiresAuthentication(at urls: [String]) async -> Bool { false }
+    package func requiresAuthentication(at urls: [String]) async -> Bool? { false }
 
     package func hash(
         at revision: Int64,

@@ -147,8 +147,8 @@ package protocol Volumes: VolumeReader {
 
     /// Creates the data of a new cluster's only member. Throws as `salvage` does.
     ///
-    /// If the record's accepted spec has `auth.enabled` true, the data gets the users that
-    /// `Passwords.save` has just stored, and authentication is enabled. If false, it is disabled.
+    /// Authentication in the data follows `record.restoredAuth(of:)`. Managed users get the
+    /// passwords that `Passwords.save` has just stored.
     ///
     /// - Parameter record: The old cluster's. No copy may name the new one before it has data.
     func seed(

@@ -24,27 +24,35 @@ package struct DatabaseTraits: Hashable, Sendable {
         return (storageVersion.major, storageVersion.minor) > (engine.major, engine.minor)
     }
 
-    /// Whether a restore would let clients in without a password. The first restored member runs
-    /// the engine of an existing member, so an edited spec alone does not prevent that.
-    package func dropsAuthentication(_ spec: ClusterSpec, _ record: ClusterRecord?) -> Bool {
-        isAuthEnabled && (spec.isEmbedded || record?.hasEmbeddedMembers == true)
+    /// What a restore does with the data's authentication if embedded members get it; nil if the
+    /// data has none, or no member is embedded. The first restored member runs the engine of an
+    /// existing member, so an edited spec alone does not prevent that.
+    package func embeddedAuth(_ spec: ClusterSpec, _ record: ClusterRecord?) -> RestoredAuth? {
+        guard isAuthEnabled, spec.isEmbedded || record?.hasEmbeddedMembers == true else {
+            return nil
+        }
+        return RestoredAuth(spec.auth, in: record, isEmbeddedRestore: true)
     }
 
-    /// Throws if a restore would drop authentication without the spec's consent.
+    /// Throws if embedded members would get data with authentication, and the spec does not say how
+    /// to treat it. They would lock the operator out or, if they are of an older release, be open.
     package func checkAuthentication(
         of source: String,
         _ spec: ClusterSpec,
         _ record: ClusterRecord?
     ) throws(OperatorError) {
-        guard dropsAuthentication(spec, record), spec.auth.allowsUnauthenticated != true else {
-            return
-        }
+        guard embeddedAuth(spec, record) == .kept, !spec.auth.hasCredentials else { return }
+        let choices =
+            "set spec.auth.enabled to true to use the operator's passwords, "
+            + "spec.auth.credentialsFile to a root user of the backup, or "
+            + "spec.auth.allowUnauthenticated to true to turn authentication off"
+        let isEarly = spec.auth.enabled == true
+        let lack = isEarly ? "the members do not have TLS yet" : "the operator has no user for it"
         throw OperatorError(
             .refused,
-            "\(source) has authentication enabled, which embedded members do not enforce, so any "
-                + "client could read and write every key",
-            remedy: "restore it into a cluster whose members run engine type etcd, or set "
-                + "spec.auth.allowUnauthenticated to true"
+            "\(source) has authentication enabled, and \(lack)",
+            remedy: isEarly
+                ? "wait for the rollout, or set spec.auth.allowUnauthenticated to true" : choices
         )
     }
 
@@ -96,5 +104,10 @@ extension RecoveryTools {
     /// For tools whose data has neither users nor a storage version, as in the simulator.
     package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
         DatabaseTraits()
+    }
+
+    /// For tools that know only one release, as in the simulator.
+    package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
+        true
     }
 }

@@ -45,6 +45,13 @@ package struct MemberTools: RecoveryTools {
         try await DatabaseTraits.read(path, binary: programs.embeddedPath, runner: runner)
     }
 
+    package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
+        // All releases report the same etcd version, but this flag came with authentication.
+        let arguments = ["snapshot", "restore", "--help"]
+        let help = try await runner.answer(of: binary, arguments, within: .seconds(30))
+        return help.contains("set-root-users")
+    }
+
     private struct SalvageResult: Decodable {
         let revision: Int64
     }

@@ -11,6 +11,9 @@ package protocol RecoveryTools: Sendable {
     /// Reads a snapshot file or an embedded member's data directory, which may be in use.
     func traits(of path: String) async throws(OperatorError) -> DatabaseTraits
 
+    /// False for an `etcd-member` release that ignores the authentication in its data.
+    func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool
+
     /// Makes the data directory of a cluster's only member.
     func restore(_ member: FirstMember) async throws(OperatorError)
 }

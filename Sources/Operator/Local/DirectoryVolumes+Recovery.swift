@@ -77,7 +77,7 @@ extension DirectoryVolumes {
     ) async throws(OperatorError) {
         let files = directory.member(member.name)
         try files.stamp(record)
-        let managesAuth = record.accepted.spec.auth.enabled
+        let auth = record.restoredAuth(of: member)
         let first = FirstMember(
             snapshot: "\(directory.path)/\(snapshot.snapshot)",
             salvaged: snapshot,
@@ -86,8 +86,8 @@ extension DirectoryVolumes {
             peerURL: member.peerURL,
             token: token,
             isEtcd: member.launch?.isEmbedded == false,
-            disablesAuth: managesAuth == false,
-            rootUsersFile: managesAuth == true ? directory.passwords.path : nil,
+            disablesAuth: auth == .disabled,
+            rootUsersFile: auth == .managed ? directory.passwords.path : nil,
             log: "\(files.path)/log/restore.log"
         )
         try await tools.restore(first)

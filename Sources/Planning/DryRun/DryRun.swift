@@ -59,6 +59,7 @@ package struct DryRun {
             let hash = record.rollout?.tls?.trustHash ?? running ?? "old"
             seen.certificates = CertificateObservation(trustHash: hash)
         }
+        seen.auth = record.accepted.spec.auth.enabled.map { AuthObservation(isEnabled: $0) }
         self.init(seen)
     }
 
@@ -74,6 +75,11 @@ package struct DryRun {
         // Another source of certificates brings other CAs.
         if spec.tls.isEnabled, spec.tls.mode != record.tlsSpec?.mode {
             seen.certificates = CertificateObservation(trustHash: spec.tls.mode.rawValue)
+        }
+        if seen.auth == nil, spec.auth.enabled != nil { seen.auth = .init(isEnabled: false) }
+        let password = spec.auth.rootPassword
+        if password != seen.spec.auth.rootPassword, password != ClusterSpec.Auth.RootPassword() {
+            seen.auth?.outdatedUsers = ["root"]
         }
         seen.spec = spec
         seen.generation += 1
@@ -169,6 +175,8 @@ package struct DryRun {
             )
             seen.comparisons = [comparison]
             seen.comparedAt = seen.now.monotonic
+        case .enableAuthentication, .updateRootUsers: seen.auth = .init(isEnabled: true)
+        case .disableAuthentication: seen.auth = .init(isEnabled: false)
         default: changeMembers(step)
         }
     }

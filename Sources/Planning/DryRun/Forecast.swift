@@ -40,6 +40,7 @@ package struct Forecast: Hashable, Sendable {
         var awake = record
         awake.want(.up)
         var dryRun = DryRun(of: awake, ledBy: status?.leader, at: now)
+        if let auth = status?.auth { dryRun.seen.auth = AuthObservation(isEnabled: auth.enabled) }
         dryRun.accept(wanted.spec)
         acts = dryRun.run()
         let endpoints = dryRun.record.members.map(\.clientURL)

@@ -68,8 +68,10 @@ package struct Observation: Hashable, Sendable {
     package var fetching: String?
     /// The result of the last fetch for a restore, if any.
     package var prepared: PreparedRestore?
-    /// Embedded members serve data that has authentication enabled; nil if unknown.
+    /// Members ignore that their data has authentication enabled; nil if unknown.
     package var isAuthenticationIgnored: Bool?
+    /// Nil if the cluster shows no sign of authentication or TLS.
+    package var auth: AuthObservation?
     /// Nil if the cluster uses no TLS.
     package var certificates: CertificateObservation?
     /// The step that is running in the background, across reconciles.
@@ -131,9 +133,14 @@ extension Observation {
     /// Why a member denies the operator access, and what to do; nil if none does.
     var refusal: String? {
         members.first { $0.probe.verdict == .denied }.map { member in
+            let denial = "\(member.name) denied the operator access (\(member.probe.message))"
+            if let lockout { return "\(denial): \(lockout)" }
             let tls = certificates == nil ? "" : "the condition CertificatesValid, and "
-            return "\(member.name) denied the operator access (\(member.probe.message)): check "
-                + "\(tls)that spec.auth.credentialsFile names a user with the root role"
+            let user =
+                spec.auth.enabled == true && !spec.auth.hasCredentials
+                ? "the user etcd-operator has its saved password"
+                : "spec.auth.credentialsFile names a user with the root role"
+            return "\(denial): check \(tls)that \(user)"
         }
     }
 

@@ -46,6 +46,12 @@ extension ClusterRecord {
             }
     }
 
+    /// No member accepts plaintext from clients or peers, and no restart or replacement would.
+    package var servesOnlyTLS: Bool {
+        !applied.spec.tls.servesPlaintext && rollout?.target.spec.tls.servesPlaintext != true
+            && members.allSatisfy { $0.hasPeerTLS && !$0.mayServePlaintext }
+    }
+
     /// Sets `accepted`, and keeps the TLS settings that members need until TLS is off.
     package mutating func accept(_ cluster: EtcdCluster) {
         let before = tlsSpec

@@ -32,6 +32,7 @@ extension ClusterView {
         noteDiskPressure(&findings)
         noteScaling(&findings)
         noteRollout(&findings)
+        noteAuthentication(&findings)
         // A client that connects as soon as the cluster is Ready must not be refused.
         for member in members where member.lifecycle == .voter && member.health == .healthy {
             guard !member.observed.receivesClients else { continue }

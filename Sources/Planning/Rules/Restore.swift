@@ -5,8 +5,11 @@ extension ClusterView {
     /// serving, and if the fetch fails nothing changes.
     func restore(_ findings: inout Findings) -> [Proposal] {
         guard record.phase == .bootstrapped, let wanted = wantedRestore else { return [] }
+        // A restore that sets or disables the passwords lets a locked-out operator in again.
+        let auth = RestoredAuth(spec.auth, in: record, isEmbeddedRestore: false)
+        let denial = seen.lockout != nil && auth != .kept ? nil : seen.refusal
         // With the members stopped, any of these would leave the restore unable to finish.
-        if let why = dataInUse ?? unreadableDirectory ?? seen.refusal ?? unmanagedVoterBlocker {
+        if let why = dataInUse ?? unreadableDirectory ?? denial ?? unmanagedVoterBlocker {
             findings.note(.unmet, .restoreFailed, "cannot start restore \(wanted.id): \(why)")
             return []
         }

@@ -7,10 +7,15 @@ extension ClusterRecord {
     }
 }
 
-/// The warning for a cluster whose embedded members serve data that has authentication enabled.
+/// The warning for members of an older `etcd-member` whose data has authentication enabled.
 package let unenforcedAuthentication =
-    "authentication is enabled in the cluster's data, but embedded members do not enforce it, so "
-    + "any client can read and write every key"
+    "authentication is enabled in the cluster's data, but the members' etcd-member release does "
+    + "not enforce it, so any client can read and write every key"
+
+/// A newer `etcd-member` refuses to start on such data, because it would lock clients out.
+package let unenforcedAuthenticationRemedy =
+    "set spec.auth.enabled to false and restore a fresh backup, which clears the setting; the "
+    + "members can then be upgraded, and authentication enabled"
 
 extension ClusterStatus {
     /// The condition exists only while it is false, and does not affect `Ready`: the cluster may
@@ -23,9 +28,7 @@ extension ClusterStatus {
             return
         }
         let isAllowed = seen.spec.auth.allowsUnauthenticated == true
-        let remedy =
-            "; switch spec.engine.type to etcd, or set spec.auth.allowUnauthenticated to true; "
-            + "until then restores are refused, including automatic ones"
+        let remedy = "; \(unenforcedAuthenticationRemedy)"
         set(
             .authenticationEnforced,
             .false,

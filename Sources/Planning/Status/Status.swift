@@ -32,6 +32,7 @@ package func status(
     status.restores = seen.restoreHistory
     status.warnings = seen.specWarnings.isEmpty ? nil : seen.specWarnings
     status.judgeAuthentication(seen)
+    status.auth = seen.authStatus
     status.tls = seen.tlsStatus
     status.set(.certificatesValid, seen.certificateHealth, at: seen.now.wall)
     status.set(.backupHealthy, seen.backups.map(seen.backupHealth), at: seen.now.wall)
@@ -59,7 +60,7 @@ private func describe(
     status.version = serving.compactMap(\.probe.version).min()
     status.clusterID = record.phase == .planned ? nil : record.clusterID
     // Endpoints are public only once the cluster cannot be seeded again (safety rule 11).
-    if record.phase == .bootstrapped {
+    if record.phase == .bootstrapped, !seen.withholdsEndpoints(after: previous) {
         // Learners reject most requests.
         status.endpoints = record.members.filter(\.isVoter).map(\.clientURL)
     }

@@ -29,6 +29,9 @@ extension Step {
         case .compact: .compacted
         case .defragment: .defragmented
         case .disarm: .alarmTakenBack
+        case .enableAuthentication: .authenticationEnabled
+        case .updateRootUsers: .usersUpdated
+        case .disableAuthentication: .authenticationDisabled
         case .beginRollout: .rolloutBegun
         case .update: .memberStopping
         case .reconfigure: .launchCorrected

@@ -31,6 +31,9 @@ extension Step {
         case .compact: "Compact"
         case .defragment: "Defragment"
         case .disarm: "DisarmAlarms"
+        case .enableAuthentication: "EnableAuthentication"
+        case .updateRootUsers: "UpdateRootUsers"
+        case .disableAuthentication: "DisableAuthentication"
         case .beginRollout: "BeginRollout"
         case .update: "UpdateMember"
         case .reconfigure: "ReconfigureMember"
@@ -68,7 +71,8 @@ extension Step {
         case .allocate, .adopt, .rebuildRecord, .begin, .markBootstrapped, .setDesiredState,
             .discard, .purge, .allocateMember, .compareHashes, .compact, .disarm, .beginRollout,
             .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery, .salvage,
-            .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld:
+            .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld,
+            .enableAuthentication, .updateRootUsers, .disableAuthentication:
             nil
         }
     }

@@ -61,6 +61,14 @@ package enum Step: Hashable, Sendable {
     case defragment(member: String)
     case disarm([Alarm])
 
+    // Authentication.
+
+    /// Save the passwords, create or update the managed users, and enable authentication.
+    case enableAuthentication
+    /// The same for a cluster that has authentication enabled already.
+    case updateRootUsers
+    case disableAuthentication
+
     // Rollouts.
 
     indirect case beginRollout(EtcdCluster)
@@ -118,7 +126,7 @@ package enum Step: Hashable, Sendable {
             .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
             .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery,
             .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed,
-            .retireOld:
+            .retireOld, .enableAuthentication, .updateRootUsers, .disableAuthentication:
             false
         }
     }

@@ -9,11 +9,14 @@ import Storage
 struct CredentialsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "credentials",
-        abstract: "Write the TLS files that a cluster's clients need.",
+        abstract: "Write the TLS files that a cluster's clients need, and root's password.",
         discussion: """
             Writes ca.crt, tls.crt and tls.key, readable only by you, and replaces files with \
             those names. If spec.tls.mode is Provided, writes only ca.crt. Does not need a running \
             operator.
+
+            If spec.auth.enabled is true, also writes root-password. Use it to create the \
+            applications' users, and keep it from the applications.
 
             Run it again after a renewal, and in each stage of a CA rotation.
 
@@ -63,6 +66,14 @@ struct CredentialsCommand: AsyncParsableCommand {
         if let pair = clients.application {
             files.append(("tls.key", pair.key))
             files.append(("tls.crt", pair.certificate))
+        }
+        if resource.spec.auth.enabled == true {
+            if let users = try cluster.passwords.users() {
+                files.append(("root-password", users.root.password))
+            } else {
+                let advice = "run `etcd-operator describe \(name.argument)` to see why"
+                Terminal.standardError.write("warning: root has no saved password; \(advice)\n")
+            }
         }
         let output = absolutePath(outputDir)
         do throws(DiskError) {

@@ -14,8 +14,8 @@ struct Exec: AsyncParsableCommand {
             With MEMBER or CLUSTER/MEMBER, the command gets only that member's URL. `etcdctl \
             snapshot save` accepts only one URL, so it gets the leader's.
 
-            If the cluster runs real etcd and has spec.auth.credentialsFile, also sets \
-            ETCDCTL_USER, unless it is already set.
+            If the cluster uses authentication, also sets ETCDCTL_USER to the operator's user and \
+            password, unless it is already set.
 
             If the cluster uses TLS, also sets ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY to the \
             operator's files, unless they are already set.
@@ -149,16 +149,19 @@ struct Exec: AsyncParsableCommand {
         let directory = try state.open()
         let member = try namedMember(in: directory)
         let name = try member?.cluster ?? directory.cluster(named: words, namespace)
-        let urls = try clientURLs(of: try directory.resource(name), member: member?.name)
+        let resource = try directory.resource(name)
+        let urls = try clientURLs(of: resource, member: member?.name)
         let endpoints = try prepareTLS(for: urls, directory.cluster(name))
         if says("--endpoints") {
             _ = unsafe unsetenv("ETCDCTL_ENDPOINTS")
         } else {
             _ = unsafe setenv("ETCDCTL_ENDPOINTS", endpoints.joined(separator: ","), 1)
         }
+        // etcdctl logs a warning if it has a password for a cluster that needs none.
+        let isOpen = resource.spec.auth.enabled == false && resource.status?.auth?.enabled == false
         if says("--user") {
             _ = unsafe unsetenv("ETCDCTL_USER")
-        } else if let user = try await directory.cluster(name).etcdctlUser(at: endpoints) {
+        } else if !isOpen, let user = try await directory.cluster(name).etcdctlUser(at: endpoints) {
             _ = unsafe setenv("ETCDCTL_USER", user, 0)
         }
         _ = unsafe setenv("ETCDCTL_API", "3", 1)

@@ -21,8 +21,8 @@ struct Restore: AsyncParsableCommand {
             cluster ID. The revision is raised above any that clients have seen. --undo restores \
             the saved data.
 
-            Embedded members do not enforce authentication, so restoring data that has it enabled \
-            requires spec.auth.allowUnauthenticated.
+            Embedded members get data that has authentication enabled only if spec.auth says what \
+            to do with it.
 
             With --only-prefix, this command instead restores the keys under one prefix as \
             ordinary writes to the running cluster, and deletes those that did not exist at that \

@@ -50,6 +50,7 @@ struct ClusterDescription {
             presence,
             layout.pair("Endpoints", status?.endpoints ?? []),
             tls,
+            auth,
         ].joined()
     }
 
@@ -59,6 +60,12 @@ struct ClusterDescription {
         var lines = [tls.mode.rawValue + until]
         if let rotation = tls.rotation { lines.append(rotation) }
         return layout.pair("TLS", lines)
+    }
+
+    private var auth: String {
+        guard let auth = cluster.status?.auth else { return "" }
+        let state = auth.enabled ? "enabled" : "disabled"
+        return layout.pair("Auth", auth.managed ? state : state + " (not managed by the operator)")
     }
 
     private var conditions: String {

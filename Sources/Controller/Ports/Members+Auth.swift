@@ -1,0 +1,67 @@
+/// A member's response to a name and password.
+package enum Login: Hashable, Sendable {
+    /// Authentication is off.
+    case notRequired
+    /// The password is right, and the user has the root role.
+    case root
+    /// The user does not exist, has another password, or lacks the root role.
+    case rejected
+    /// The user was created without a password. etcd accepts a new one, but never a login.
+    case passwordless
+}
+
+/// One request of etcd's Auth service.
+package enum AuthChange: Hashable, Sendable {
+    /// Fails with `.alreadyDone` if the role exists.
+    case addRootRole
+    /// Fails with `.alreadyDone` if the user exists, and then leaves its password alone.
+    case addUser(Account)
+    case setPassword(Account)
+    case grantRootRole(user: String)
+    case enable
+    case disable
+}
+
+/// Which accounts a cluster accepts.
+struct Logins {
+    var isEnabled = true
+    /// Those that have the root role.
+    var accepted: [Account] = []
+    var passwordless: [String] = []
+
+    var isLockedOut: Bool { isEnabled && accepted.isEmpty }
+
+    func needsUpdate(_ account: Account) -> Bool {
+        !accepted.contains(account) && !passwordless.contains(account.name)
+    }
+}
+
+extension Members {
+    /// For members that have no users, as in the simulator.
+    package func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
+        .notRequired
+    }
+
+    /// For members that have no users, as in the simulator.
+    package func administer(
+        _ change: AuthChange,
+        as admin: Account?,
+        through url: String
+    ) async throws(MemberError) {
+        throw MemberError(.refused, "\(url) does not support authentication")
+    }
+
+    /// Tries each account. Without any, it still finds out whether authentication is on.
+    func logins(of accounts: [Account], at url: String) async throws(MemberError) -> Logins {
+        var logins = Logins()
+        for account in accounts.isEmpty ? [Account(name: "", password: "")] : accounts {
+            switch try await logIn(as: account, at: url) {
+            case .notRequired: return Logins(isEnabled: false)
+            case .root: logins.accepted.append(account)
+            case .passwordless: logins.passwordless.append(account.name)
+            case .rejected: continue
+            }
+        }
+        return logins
+    }
+}

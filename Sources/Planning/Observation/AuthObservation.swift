@@ -1,0 +1,34 @@
+/// The state of a cluster's authentication, and of the users that the operator manages.
+package struct AuthObservation: Hashable, Sendable {
+    /// Nil while no member has reported it.
+    package var isEnabled: Bool?
+    /// The managed users that lack their wanted password or the root role, or whose password is
+    /// not saved. Empty while authentication is off, because no login can be tried then.
+    package var outdatedUsers: [String] = []
+    /// Authentication is on, and no known password logs in as a user with the root role.
+    package var isLockedOut = false
+    /// Why a wanted password cannot take effect.
+    package var problem: String?
+    /// Why no step can change authentication now.
+    package var obstacle: String?
+    /// The error of a step that failed moments ago. It is not retried at once, so that it cannot
+    /// keep the operator from healing the cluster.
+    package var failure: String?
+
+    package init(isEnabled: Bool? = nil) {
+        self.isEnabled = isEnabled
+    }
+}
+
+extension Observation {
+    /// The client URL of a voter to log in at, preferably the leader. A member that denies the
+    /// operator access will do, because it may accept another user.
+    package var loginURL: String? {
+        guard case .read(let record) = record else { return nil }
+        let denying = record.members.first { candidate in
+            guard candidate.isVoter, let probe = member(candidate.name)?.probe else { return false }
+            return probe.verdict == .denied && probe.clusterID == record.clusterID
+        }
+        return (healthyVoters(record).first ?? denying)?.clientURL
+    }
+}

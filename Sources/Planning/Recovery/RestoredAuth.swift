@@ -1,0 +1,34 @@
+package import ClusterAPI
+
+/// What happens to authentication in the data that a restore or recovery builds a cluster from.
+package enum RestoredAuth: Hashable, Sendable {
+    /// It stays as the data has it.
+    case kept
+    case disabled
+    /// The managed users get their current passwords, and authentication is enabled.
+    case managed
+
+    /// - Parameters:
+    ///   - record: Nil if the cluster is yet to be created.
+    ///   - isEmbeddedRestore: Embedded members get a backup's data, not a survivor's.
+    package init(_ auth: ClusterSpec.Auth, in record: ClusterRecord?, isEmbeddedRestore: Bool) {
+        // Until members have TLS, they may be pinned to an `etcd-member` without authentication.
+        let hasTLS = record.map { $0.phase == .planned || $0.applied.spec.tls.isEnabled } ?? true
+        let mayOpen = auth.allowsUnauthenticated == true && !auth.hasCredentials
+        if auth.enabled == true, hasTLS {
+            self = .managed
+        } else if auth.enabled == false || mayOpen && isEmbeddedRestore {
+            self = .disabled
+        } else {
+            self = .kept
+        }
+    }
+}
+
+extension ClusterRecord {
+    /// For the first member of the cluster that the running restore or recovery builds.
+    package func restoredAuth(of seed: Member) -> RestoredAuth {
+        let isEmbeddedRestore = recovery?.restore != nil && seed.launch?.isEmbedded != false
+        return RestoredAuth(accepted.spec.auth, in: self, isEmbeddedRestore: isEmbeddedRestore)
+    }
+}

@@ -1,0 +1,73 @@
+import ClusterAPI
+
+extension ClusterView {
+    /// Applies `spec.auth.enabled` and the wanted passwords. It precedes healing, which needs the
+    /// operator's user.
+    func authenticate() -> [Proposal] {
+        guard record.phase == .bootstrapped, record.recovery == nil, isMeantToRun,
+            let auth = seen.auth, !auth.isLockedOut, auth.obstacle == nil, auth.failure == nil,
+            let change = authChange, spec.auth.enabled == false || record.servesOnlyTLS
+        else { return [] }
+        return [.act(change.step, because: change.reason, .running)]
+    }
+
+    /// What separates the cluster from the spec; nil if nothing does, or that is unknown.
+    private var authChange: (step: Step, reason: String)? {
+        guard let isWanted = spec.auth.enabled, let auth = seen.auth, let isOn = auth.isEnabled
+        else { return nil }
+        if isOn != isWanted {
+            let state = isOn ? "on" : "off"
+            let why = "spec.auth.enabled is \(isWanted), and authentication is \(state)"
+            return (isWanted ? Step.enableAuthentication : Step.disableAuthentication, why)
+        }
+        guard isWanted, !auth.outdatedUsers.isEmpty else { return nil }
+        let names = auth.outdatedUsers.joined(separator: ", ")
+        return (.updateRootUsers, "the password or role of \(names) is not the wanted one")
+    }
+
+    func noteAuthentication(_ findings: inout Findings) {
+        guard let isWanted = spec.auth.enabled, record.phase == .bootstrapped, isMeantToRun else {
+            return
+        }
+        let auth = seen.auth ?? AuthObservation()
+        if let problem = auth.problem, isWanted || auth.isEnabled == true {
+            findings.note(.unmet, .passwordUnusable, problem)
+        }
+        if let lockout = seen.lockout { return findings.note(.degraded, .loginFailed, lockout) }
+        if let failure = auth.failure { return findings.note(.degraded, .stepFailed, failure) }
+        let unchecked = auth.isEnabled == nil && !seen.serving.isEmpty
+        guard let state = unchecked ? "authentication is not checked yet" : authChange?.reason
+        else { return }
+        let needsTLS = isWanted && !record.servesOnlyTLS
+        let wait: String? = needsTLS ? "waiting for all members to use only TLS" : auth.obstacle
+        findings.note(.underway, .authenticationPending, state + (wait.map { "; \($0)" } ?? ""))
+    }
+}
+
+extension Observation {
+    /// What to do about an operator that knows no valid password; nil if it knows one.
+    var lockout: String? {
+        guard auth?.isLockedOut == true else { return nil }
+        let remedy =
+            spec.auth.enabled == true
+            ? "set spec.auth.rootPassword to root's current password"
+            : "set spec.auth.enabled to true and spec.auth.rootPassword to root's current password"
+        return "authentication is on, and the operator's passwords are lost or rejected: put its "
+            + "saved passwords back, \(remedy), name a root user in spec.auth.credentialsFile, "
+            + "or restore a backup"
+    }
+
+    /// A new cluster publishes no endpoints while it is still open to every client.
+    ///
+    /// - Parameter previous: Endpoints that were published once are never withdrawn.
+    func withholdsEndpoints(after previous: ClusterStatus?) -> Bool {
+        guard case .read(let record) = record, record.servesOnlyTLS else { return false }
+        let wasPublished = previous?.endpoints.isEmpty == false
+        return spec.auth.enabled == true && auth?.isEnabled != true && !wasPublished
+    }
+
+    var authStatus: AuthStatus? {
+        guard let isEnabled = auth?.isEnabled else { return nil }
+        return AuthStatus(enabled: isEnabled, managed: spec.auth.enabled != nil)
+    }
+}
