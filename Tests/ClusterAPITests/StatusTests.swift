@@ -134,6 +134,7 @@ import Testing
         status.restores = [restore]
         status.warnings = ["w"]
         status.tls = TLSStatus(mode: .auto, expiresAt: noon, rotation: "r")
+        status.auth = AuthStatus(enabled: true, managed: true)
         status.selector = "a=b"
         status.members[0].revisionTime = noon
         status.lastDataLoss = DataLossStatus(
@@ -154,7 +155,7 @@ import Testing
         seen.append(path)
         let kind = EtcdCluster.schema.statusField(path)?.kind
         switch (tree.value, kind) {
-        case (.integer, .integer), (.string, .text): break
+        case (.bool, .boolean), (.integer, .integer), (.string, .text): break
         case (.string(let text), .time): #expect(Timestamp(text) != nil, "\(path)")
         case (.string(let text), .choice(let words)): #expect(words.contains(text), "\(path)")
         case (.list(let items), .texts):

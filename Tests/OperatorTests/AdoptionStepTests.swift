@@ -87,8 +87,6 @@ import Testing
         #expect(refusal(joining).contains("while member orders-6 is joining"))
         let watched = try await adopt(objection: { $0.contains("2479") ? "kubelet would" : nil })
         #expect(refusal(watched).contains("cannot adopt the cluster: kubelet would"))
-        let secured = try await adopt(hasUsers: true)
-        #expect(refusal(secured).contains("authentication is enabled"))
         let old = try await adopt(version: "3.4.23")
         #expect(refusal(old).contains("embedded engine requires etcd 3.5 or later"))
         let silent = try await adopt(change: {
@@ -97,22 +95,10 @@ import Testing
         #expect(refusal(silent).contains("while member orders-7 is unhealthy"))
     }
 
-    @Test(arguments: [false, true])
-    func `a switch to embedded members is refused while authentication is on`(isOn: Bool) async {
-        var record = Sample.record(phase: .bootstrapped)
-        record.accepted.spec.engine = .etcd(version: nil, binary: "/bin/etcd")
-        let members = ScriptedMembers(MemberList(clusterID: "c1", entries: []))
-        members.change { state in
-            state.look = { _, _ in
-                var probe = Probe(.serving)
-                probe.hasUsers = isOn
-                return MemberLook(probe: probe)
-            }
-        }
-        let admission = Admission(programs: FakePrograms(), members: members)
-        let problems = await admission.problems(of: ClusterSpec(), in: record, nil)
-        let expected: [String] = isOn ? ["spec.engine.type"] : []
-        #expect(problems.map(\.path) == expected)
+    @Test func `embedded members can adopt a cluster that has authentication enabled`() async throws
+    {
+        let record = try await adopt(hasUsers: true).get()
+        #expect(record.isAdopting)
     }
 
     @Test func `whoever listens on this machine is found, with who would start it again`()
@@ -125,12 +111,5 @@ import Testing
         #expect(objection.map { $0.contains("would restart it") } ?? true)
         listener.stop()
         #expect(Overseer.objection(to: url)?.contains("no local process found") == true)
-    }
-}
-
-extension ScriptedMembers {
-    func requiresAuthentication(at urls: [String]) async -> Bool {
-        let looks = await look(at: urls)
-        return looks.contains { $0.probe.hasUsers }
     }
 }

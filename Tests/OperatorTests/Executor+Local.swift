@@ -15,6 +15,7 @@ extension Executor {
         members: any Members = SilentMembers(),
         programs: any ProgramStore = FakePrograms(),
         tools: any RecoveryTools = NoTools(),
+        passwords: (any Passwords)? = nil,
         ports: Ports = Ports(records: []) { _, _ in .free },
         objection: @escaping @Sendable (String) -> String? = { _ in nil },
         clocks: Clocks = .machine
@@ -39,6 +40,7 @@ extension Executor {
             volumes: volumes,
             members: members,
             programs: programs,
+            passwords: passwords,
             clocks: clocks,
             logger: Fleet.logger
         )

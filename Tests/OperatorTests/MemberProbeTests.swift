@@ -46,8 +46,8 @@ import Testing
         (GRPCStatus(.unavailable, "etcdserver: no leader"), .noLeader),
         (GRPCStatus(.unauthenticated, "etcdserver: invalid auth token"), .denied),
         (GRPCStatus(.invalidArgument, "etcdserver: user name is empty"), .denied),
-        // It takes part in a quorum and says so.
-        (GRPCStatus(.permissionDenied, "etcdserver: permission denied"), .serving),
+        // Without a token, etcd has refused the name in the operator's certificate.
+        (GRPCStatus(.permissionDenied, "etcdserver: permission denied"), .denied),
     ])
     func `a read that fails says what it cannot do`(
         failure: GRPCStatus,
@@ -56,6 +56,23 @@ import Testing
         let look = try await look { $0.failures["Range"] = failure }
         #expect(look.probe.verdict == verdict)
         #expect((look.list == nil) == (verdict != .serving))
+    }
+
+    @Test func `a user that may not read the health key still sees a healthy member`() async throws
+    {
+        let look = try await look(as: EtcdUser(parsing: "reader:secret")) {
+            $0.failures["Range"] = GRPCStatus(.permissionDenied, "etcdserver: permission denied")
+        }
+        #expect(look.probe.verdict == .serving && look.probe.hasUsers)
+    }
+
+    @Test func `whether a login is required is unknown while no member decides it`() async throws {
+        let failure = GRPCStatus(.unavailable, "etcdserver: request timed out")
+        try await AnsweringMember.with({ $0.failures["Range"] = failure }) { member in
+            let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton)
+            let isRequired = await members.requiresAuthentication(at: [member.url])
+            #expect(isRequired == nil)
+        }
     }
 
     @Test func `who is refused from the beginning is refused, not dead`() async throws {

@@ -218,6 +218,10 @@ import Testing
 
         func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { found }
 
+        func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
+            !binary.hasSuffix("older")
+        }
+
         func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
             #expect(copy.etcd == nil)
             do throws(DiskError) {
@@ -332,6 +336,34 @@ import Testing
             $0.accepted.spec.auth.allowsUnauthenticated = true
         }
         #expect(allowed == "backup full-1")
+    }
+
+    @Test func `managed authentication admits such data once the members have TLS`() async throws {
+        let secured = DatabaseTraits(isAuthEnabled: true)
+        let early = try await restore(secured) { $0.accepted.spec.auth.enabled = true }
+        #expect(early.contains("the members do not have TLS yet"))
+        let managed = try await restore(secured) { record in
+            record.accepted.spec.auth.enabled = true
+            record.applied.spec.tls.mode = .auto
+        }
+        #expect(managed == "backup full-1")
+    }
+
+    @Test(arguments: ["member-00/member", "member-00/older"])
+    func `a credentials file admits such data only if the pinned binary enforces it`(
+        program: String
+    ) async throws {
+        let result = try await restore(DatabaseTraits(isAuthEnabled: true)) { record in
+            record.accepted.spec.auth.credentialsFile = "/operator.user"
+            record.members[0].launch = LaunchRecord(
+                program: program,
+                sha256: "00",
+                arguments: ["--compatibility=3.5"]
+            )
+        }
+        let isOld = program.hasSuffix("older")
+        #expect(result.contains("does not enforce") == isOld)
+        #expect((result == "backup full-1") == !isOld)
     }
 
     @Test func `engine type etcd protects the data only once no member is embedded`() async throws {

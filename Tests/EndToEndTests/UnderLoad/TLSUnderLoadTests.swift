@@ -11,14 +11,20 @@ extension EndToEndTests {
         private static let auto = "tls: { mode: Auto }"
         private static let store = "backup: { store: { file: { path: ../backups } } }"
 
-        @Test func `a plaintext cluster gets TLS, and is then healed and restored`() async throws {
+        @Test func `an open cluster gets TLS and authentication, then is healed and restored`()
+            async throws
+        {
             try await LoadedCluster.each(Self.engines, Self.store) { loaded in
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
-                try loaded.edit("\(Self.store)\n  \(Self.auto)")
+                let auth = try loaded.managedAuth()
+                try loaded.edit("\(Self.store)\n  \(Self.auto)\n  \(auth)")
                 try await loaded.settle(withTLS: true)
+                try await loaded.settle(withAuth: true)
                 try await loaded.told("Auto, valid until")
 
-                let flags = try await loaded.saveCredentials(as: "client")
+                let certificate = try await loaded.saveCredentials(as: "client")
+                let flags = certificate + ["--user=\(WriteLedger.root)"]
+                #expect(try await !loaded.admits(certificate))
                 let url = try loaded.cluster.endpoints()[0]
                 let plain = url.replacingOccurrences(of: "https://", with: "http://")
                 #expect(try await loaded.admits(flags))
@@ -43,7 +49,7 @@ extension EndToEndTests {
                 try await loaded.restore("--to", backup, "--id", "back")
                 let answer = try await loaded.exec("get", "answer", "--print-value-only")
                 #expect(answer.output == "before\n", "\(answer.errors)")
-                // The CAs have survived the restore.
+                // The CAs and the passwords have survived the restore.
                 #expect(try await loaded.admits(flags))
                 loaded.ledger.forget(last + 1..<1_000_000_000)
             }

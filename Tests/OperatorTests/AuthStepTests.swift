@@ -1,0 +1,196 @@
+import ClusterAPI
+import Controller
+import Credentials
+import Machine
+import Planning
+import Storage
+import StorageDoubles
+import Synchronization
+import Testing
+
+/// The steps of managed authentication, and the observations that make them due.
+@Suite struct AuthStepTests {
+    /// A healthy cluster with TLS whose spec enables authentication.
+    private final class Bench {
+        let members = AuthMembers()
+        var seen: Observation
+        private var observer = AuthObserver()
+        private let executor: Executor
+
+        init() throws {
+            var record = Sample.record(phase: .planned)
+            record.accepted.spec.tls.mode = .auto
+            record.accepted.spec.auth.enabled = true
+            record.applied = record.accepted
+            // Gives the members https peer URLs.
+            record.place(in: record.members.map(\.slot))
+            record.phase = .bootstrapped
+            for index in record.members.indices {
+                var launch = LaunchRecord(program: "member", sha256: "00", arguments: [])
+                launch.tls = LaunchTLS(trustHash: "h", requiresClientCertificate: true)
+                record.members[index].launch = launch
+            }
+            seen = DryRun(of: record, at: Timestamp(seconds: 0)).seen
+            let disk = MemoryDisk()
+            executor = Executor(
+                on: try StateDirectory(creating: "/state", on: disk).cluster(Sample.name),
+                runtime: FakeMembers(disk: disk, withLog: []),
+                members: members,
+                passwords: PasswordManager(store: members)
+            )
+        }
+
+        func change(_ body: (inout AuthMembers.State) -> Void) {
+            members.state.withLock { body(&$0) }
+        }
+
+        func wantRoot(_ text: String?) {
+            seen.spec.auth.rootPassword.file = "/root-password"
+            change { $0.wantedRoot = text }
+        }
+
+        /// Returns whether the step succeeded.
+        @discardableResult
+        func run(_ step: Step) async -> Bool {
+            guard case .read(let known) = seen.record else { return false }
+            var record: ClusterRecord? = known
+            let outcome = try? await executor.run(step, &record, known.accepted, source: "", seen)
+            observer.recordStep(failure: nil, at: seen.now.monotonic)
+            return outcome != nil
+        }
+
+        /// Observes ten seconds later.
+        func observe() async -> AuthObservation? {
+            seen.now.monotonic += .seconds(10)
+            let passwords = PasswordManager(store: members)
+            return await observer.observe(seen, members: members, passwords: passwords)
+        }
+    }
+
+    private let settled = AuthObservation(isEnabled: true)
+
+    /// A role, two users with their grants, and AuthEnable are six changes.
+    @Test(arguments: 0..<6)
+    func `an attempt that ends after any change is completed by the next`(changes: Int) async throws
+    {
+        let bench = try Bench()
+        bench.change { $0.changesLeft = changes }
+        #expect(await bench.run(.enableAuthentication) == false)
+        let saved = try #require(bench.members.now.saved)
+        bench.change { $0.changesLeft = .max }
+        #expect(await bench.run(.enableAuthentication))
+        #expect(await bench.observe() == settled)
+        #expect(bench.members.now.saved == saved)
+        #expect(bench.members.now.rootUsers == ["root", "etcd-operator"])
+        #expect(saved.root.password != saved.operator.password && saved.root.password.count == 48)
+    }
+
+    @Test func `existing users get the managed passwords, and others are left alone`() async throws
+    {
+        let bench = try Bench()
+        bench.change { state in
+            state.hasRootRole = true
+            state.passwords = ["root": "old", "etcd-operator": "old", "shop": "own"]
+        }
+        await bench.run(.enableAuthentication)
+        #expect(await bench.observe() == settled)
+        #expect(bench.members.now.passwords["shop"] == "own")
+        #expect(!bench.members.now.rootUsers.contains("shop"))
+    }
+
+    @Test func `a root without a password is reported, and not updated forever`() async throws {
+        let bench = try Bench()
+        bench.change { $0.passwords = ["root": ""] }
+        await bench.run(.enableAuthentication)
+        let auth = try #require(await bench.observe())
+        #expect(auth.outdatedUsers.isEmpty && auth.problem?.contains("--no-password") == true)
+    }
+
+    @Test func `a new root password is applied, and an unusable one changes nothing`() async throws
+    {
+        let bench = try Bench()
+        await bench.run(.enableAuthentication)
+        bench.wantRoot("a: b\r\n")
+        #expect(await bench.observe()?.outdatedUsers == ["root"])
+        await bench.run(.updateRootUsers)
+        #expect(bench.members.now.passwords["root"] == "a: b")
+        #expect(await bench.observe() == settled)
+        let defects: [String?] = [nil, "", "one\ntwo\n", String(repeating: "x", count: 73)]
+        for text in defects {
+            bench.wantRoot(text)
+            let auth = try #require(await bench.observe())
+            #expect(auth.problem != nil && auth.outdatedUsers.isEmpty && auth.obstacle == nil)
+        }
+    }
+
+    @Test func `no password is generated in place of one that cannot be read`() async throws {
+        let bench = try Bench()
+        bench.wantRoot(nil)
+        #expect(await bench.observe()?.obstacle != nil)
+        #expect(await bench.run(.enableAuthentication) == false)
+        #expect(bench.members.now.saved == nil)
+    }
+
+    @Test(arguments: [true, false])
+    func `lost passwords are replaced only through a login that works`(usesRoot: Bool) async throws
+    {
+        let bench = try Bench()
+        await bench.run(.enableAuthentication)
+        let root = try #require(bench.members.now.saved).root
+        bench.change { $0.saved = nil }
+        #expect(await bench.observe()?.isLockedOut == true)
+        #expect(await bench.run(.updateRootUsers) == false)
+        #expect(bench.members.now.saved == nil)
+        if usesRoot {
+            bench.wantRoot(root.password)
+        } else {
+            bench.seen.spec.auth.credentialsFile = "/operator.user"
+            bench.change { $0.credentials = root }
+        }
+        #expect(await bench.observe()?.outdatedUsers.isEmpty == false)
+        await bench.run(.updateRootUsers)
+        #expect(await bench.observe() == settled)
+        #expect(bench.members.now.saved?.root == root)
+    }
+
+    @Test func `a settled cluster is watched without logins, and a disable is noticed`()
+        async throws
+    {
+        let bench = try Bench()
+        await bench.run(.enableAuthentication)
+        _ = await bench.observe()
+        let logins = bench.members.now.logins
+        #expect(await bench.observe() == settled)
+        #expect(bench.members.now.logins == logins)
+        bench.change { $0.isEnabled = false }
+        #expect(await bench.observe()?.isEnabled == false)
+    }
+
+    @Test func `disabling keeps the users and the passwords`() async throws {
+        let bench = try Bench()
+        await bench.run(.enableAuthentication)
+        let before = bench.members.now
+        bench.seen.spec.auth.enabled = false
+        #expect(await bench.run(.disableAuthentication))
+        #expect(await bench.observe() == AuthObservation(isEnabled: false))
+        #expect(bench.members.now.passwords == before.passwords)
+        #expect(bench.members.now.saved == before.saved)
+    }
+
+    @Test func `members that ignore their data's authentication are not upgraded`() async {
+        var record = Sample.record(phase: .bootstrapped)
+        var status = ClusterStatus()
+        let now = Timestamp(seconds: 0)
+        status.set(.authenticationEnforced, .false, reason: "Any", message: "", at: now)
+        let admission = Admission(programs: FakePrograms())
+        var upgrade = ClusterSpec()
+        upgrade.tls.mode = .auto
+        let refused = await admission.problems(of: upgrade, in: record, status)
+        #expect(refused.map(\.path) == ["spec.auth"])
+        var cleared = ClusterSpec()
+        cleared.auth.enabled = false
+        #expect(await admission.problems(of: cleared, in: record, status).isEmpty)
+        record.accepted.spec = upgrade
+        #expect(await admission.problems(of: ClusterSpec(), in: record, status).isEmpty)
+    }
+}

@@ -1,0 +1,115 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// Managed authentication.
+@Suite struct AuthenticationTests {
+    private func secured(wanted: Bool?, isOn: Bool?) -> Observation {
+        var cluster = DryRun.secured()
+        cluster.edit { $0.auth.enabled = wanted }
+        cluster.seen.auth = AuthObservation(isEnabled: isOn)
+        return cluster.seen
+    }
+
+    private func report(_ seen: Observation, after previous: ClusterStatus? = nil) -> ClusterStatus
+    {
+        status(of: seen, plan: plan(seen), failure: nil, previous: previous)
+    }
+
+    @Test func `one edit turns on TLS, and authentication only after plaintext is closed`() {
+        var cluster = DryRun()
+        cluster.edit { spec in
+            spec.tls.mode = .auto
+            spec.auth.enabled = true
+        }
+        #expect(plan(cluster.seen).notes.map(\.reason).contains(.authenticationPending))
+        let early = cluster.migrate { $0.servesOnlyTLS }
+        #expect(!early.contains(.enableAuthentication))
+        #expect(cluster.schemes == ["https https"])
+        #expect(cluster.record.members.allSatisfy { $0.launch?.program == "new" })
+        let late = cluster.migrate()
+        #expect(late.first == .enableAuthentication)
+        #expect(late.count(where: { $0 == .enableAuthentication }) == 1)
+        #expect(report(cluster.seen).auth == AuthStatus(enabled: true, managed: true))
+    }
+
+    @Test func `only an explicit false disables it, and true enables it again`() {
+        #expect(plan(secured(wanted: false, isOn: true)).steps == [.disableAuthentication])
+        #expect(plan(secured(wanted: true, isOn: false)).steps == [.enableAuthentication])
+        for isOn in [true, false] {
+            let seen = secured(wanted: nil, isOn: isOn)
+            #expect(plan(seen).steps.isEmpty)
+            #expect(report(seen).auth == AuthStatus(enabled: isOn, managed: false))
+            #expect(plan(secured(wanted: isOn, isOn: isOn)).steps.isEmpty)
+        }
+    }
+
+    @Test func `a changed password is applied`() {
+        var seen = secured(wanted: true, isOn: true)
+        seen.auth?.outdatedUsers = ["root"]
+        #expect(plan(seen).steps == [.updateRootUsers])
+        #expect(report(seen).condition(.ready)?.reason == "AuthenticationPending")
+    }
+
+    @Test(arguments: [Bool?.none, false])
+    func `a new cluster is not ready and has no endpoints until it is on`(isOn: Bool?) {
+        let open = report(secured(wanted: true, isOn: isOn))
+        #expect(open.endpoints.isEmpty)
+        #expect(open.condition(.ready)?.reason == "AuthenticationPending")
+        let closed = report(secured(wanted: true, isOn: true), after: open)
+        #expect(closed.endpoints.count == 3)
+        #expect(closed.condition(.ready)?.status == .true)
+        let reopened = report(secured(wanted: true, isOn: isOn), after: closed)
+        #expect(reopened.endpoints == closed.endpoints)
+    }
+
+    @Test func `a failed step makes way for healing`() {
+        var seen = secured(wanted: true, isOn: false)
+        seen.auth?.failure = "cannot change authentication: a member is unreachable"
+        seen.spec.replicas = 5
+        let next = plan(seen.verified)
+        #expect(next.steps == [.allocateMember])
+        #expect(next.notes.map(\.reason).contains(.stepFailed))
+    }
+
+    @Test func `lost passwords are reported with a remedy, and no member is replaced`() {
+        var seen = secured(wanted: true, isOn: true)
+        seen.auth?.isLockedOut = true
+        seen.auth?.outdatedUsers = ["root"]
+        seen.memberList = nil
+        for index in seen.members.indices {
+            seen.members[index].probe.verdict = .denied
+            seen.members[index].servingSince = nil
+            seen.members[index].failingSince = seen.now.monotonic - .seconds(86_400)
+            seen.members[index].failures = 1000
+        }
+        #expect(plan(seen).steps.isEmpty)
+        let degraded = report(seen).condition(.degraded)
+        #expect(degraded?.reason == "LoginFailed")
+        #expect(degraded?.message.contains("spec.auth.rootPassword") == true)
+        // With root's password, the operator repairs its user although every member denies it.
+        seen.auth?.isLockedOut = false
+        #expect(plan(seen).steps == [.updateRootUsers])
+    }
+
+    @Test func `restored data gets the managed users only on members that have TLS`() {
+        func outcome(_ record: ClusterRecord, _ edit: (inout ClusterSpec.Auth) -> Void)
+            -> RestoredAuth
+        {
+            var auth = ClusterSpec.Auth()
+            edit(&auth)
+            return RestoredAuth(auth, in: record, isEmbeddedRestore: true)
+        }
+        let (plain, secure) = (DryRun().record, DryRun.secured().record)
+        #expect(outcome(secure) { $0.enabled = true } == .managed)
+        #expect(outcome(plain) { $0.enabled = true } == .kept)
+        #expect(outcome(plain) { $0.enabled = false } == .disabled)
+        #expect(outcome(secure) { _ in } == .kept)
+        #expect(outcome(plain) { $0.allowsUnauthenticated = true } == .disabled)
+        let both = outcome(plain) { auth in
+            auth.allowsUnauthenticated = true
+            auth.credentialsFile = "/operator.user"
+        }
+        #expect(both == .kept)
+    }
+}
