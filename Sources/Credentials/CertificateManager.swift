@@ -133,7 +133,7 @@ package actor CertificateManager: Certificates {
         guard let provided = inputs.provided else { return (.own, nil) }
         do throws(OperatorError) {
             let read = try provided.get()
-            let checked = try ProvidedCertificates(read, hosts: inputs.needs.hosts, at: now)
+            let checked = try ProvidedCertificates(read, for: inputs.needs, at: now)
             return (.provided(checked), nil)
         } catch {
             return (nil, error.description)

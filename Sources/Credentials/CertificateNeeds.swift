@@ -21,6 +21,8 @@ struct CertificateNeeds: Hashable, Sendable {
     let rotationRequest: String?
     /// False until a member is configured with TLS: a CA can then be replaced without stages.
     let isInUse: Bool
+    /// On Kubernetes, a member's readiness check presents its server certificate.
+    let serverIsClient: Bool
 
     init(_ record: ClusterRecord, _ spec: ClusterSpec.TLS) {
         let managed = record.members.filter { $0.adopted == nil }
@@ -40,6 +42,7 @@ struct CertificateNeeds: Hashable, Sendable {
         if let domain = record.slots.last?.domain {
             addresses.append("\(record.name)-\(record.nextOrdinal).\(domain)")
         }
+        serverIsClient = record.slots.last?.domain != nil && spec.client.requireCertificate
         hosts = Set(addresses).sorted()
         lead = spec.rotateBefore.components.seconds
         gracePeriod = spec.caGracePeriod.components.seconds

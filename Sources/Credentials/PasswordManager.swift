@@ -48,6 +48,8 @@ package struct PasswordManager: Passwords {
         var accounts: [Account] = []
         if let path = auth.credentialsFile {
             accounts.append(try await store.credentials(inFile: path))
+        } else if let reference = auth.credentialsSecretRef {
+            accounts.append(try await store.credentials(inSecret: reference))
         }
         guard auth.enabled == true, auth.rootPassword != ClusterSpec.Auth.RootPassword() else {
             return accounts

@@ -16,6 +16,11 @@ package protocol PasswordStore: Sendable {
 
     /// The user in `spec.auth.credentialsFile`.
     func credentials(inFile path: String) async throws(OperatorError) -> Account
+
+    /// The user in `spec.auth.credentialsSecretRef`.
+    func credentials(
+        inSecret reference: ClusterSpec.Backup.SecretRef
+    ) async throws(OperatorError) -> Account
 }
 
 extension PasswordStore {
@@ -27,6 +32,13 @@ extension PasswordStore {
     /// For runtimes that have no such files.
     package func credentials(inFile path: String) async throws(OperatorError) -> Account {
         throw OperatorError(.refused, "spec.auth.credentialsFile is not supported here")
+    }
+
+    /// For runtimes that have no Secrets.
+    package func credentials(
+        inSecret reference: ClusterSpec.Backup.SecretRef
+    ) async throws(OperatorError) -> Account {
+        throw OperatorError(.refused, "spec.auth.credentialsSecretRef is not supported here")
     }
 }
 

@@ -16,9 +16,10 @@ struct ProvidedCertificates: Hashable, Sendable, Codable {
         let `operator`: CertificateBundle
     }
 
-    /// - Parameter hosts: The members' addresses.
-    init(_ read: Unchecked, hosts: [String], at now: Int64) throws(OperatorError) {
-        let server = try Self.check(read.server, for: .server, hosts: hosts, at: now)
+    init(_ read: Unchecked, for needs: CertificateNeeds, at now: Int64) throws(OperatorError) {
+        let hosts = needs.hosts
+        let also: [CertificateAuthority.Usage] = needs.serverIsClient ? [.client] : []
+        let server = try Self.check(read.server, for: .server, also: also, hosts: hosts, at: now)
         let peer = try Self.check(read.peer, for: .peer, hosts: hosts, at: now)
         let client = try Self.check(read.operator, for: .operator, hosts: [], at: now)
         self.server = server.pair
@@ -53,6 +54,7 @@ struct ProvidedCertificates: Hashable, Sendable, Codable {
     private static func check(
         _ bundle: CertificateBundle,
         for purpose: Purpose,
+        also usages: [CertificateAuthority.Usage] = [],
         hosts: [String],
         at now: Int64
     ) throws(OperatorError) -> (pair: KeyPair, authorities: [String]) {
@@ -79,7 +81,7 @@ struct ProvidedCertificates: Hashable, Sendable, Codable {
             let begins = Timestamp(seconds: leaf.notBefore)
             throw defect("tls.crt is not valid before \(begins)", "wait, or correct the clock")
         }
-        for usage in purpose.requiredUsages where !leaf.usages.contains(usage) {
+        for usage in purpose.requiredUsages + usages where !leaf.usages.contains(usage) {
             throw defect("tls.crt lacks the key usage \(usage.rawValue)", "reissue it with that")
         }
         for host in hosts where !leaf.covers(host: host) {

@@ -68,6 +68,7 @@ import YAML
         ],
         ["auth: {rootPassword: {}}", "spec.auth.rootPassword"],
         ["auth: {rootPassword: {secretKeyRef: {name: a}}}", "spec.auth.rootPassword.secretKeyRef"],
+        ["auth: {credentialsSecretRef: {name: a}}", "spec.auth.credentialsSecretRef"],
         ["adopt: {endpoint: 'https://a:2379'}, tls: {mode: Auto}", "spec.adopt.endpoint"],
         ["settings: {extraArgs: {peer-key-file: /k}}", "spec.settings.extraArgs.peer-key-file"],
         ["settings: {extraArgs: {wal-dir: /w}}", "spec.settings.extraArgs.wal-dir"],
@@ -128,6 +129,9 @@ import YAML
         let served = try cluster("tls: {mode: Provided, \(Self.secrets)}, \(auth)")
         #expect(served.problems(on: .kubernetes).isEmpty)
         #expect(served.problems(on: .machine).count == 4)
+        let user = try cluster("auth: {credentialsSecretRef: {name: a, key: b}}")
+        #expect(user.problems(on: .kubernetes).isEmpty)
+        #expect(user.problems(on: .machine).count == 1)
     }
 
     @Test(arguments: [("3.4.23", 1), ("3.4.25", 0), ("3.5.1", 1), ("3.5.8", 0), ("3.6.0", 0)])
@@ -155,5 +159,9 @@ import YAML
         plain.engine = .etcd(version: nil, binary: "/usr/bin/etcd")
         secure.engine = plain.engine
         #expect(!secure.renewsProgram(of: plain))
+        // On Kubernetes the program includes the agent.
+        plain.engine = .etcd(version: "3.5", binary: "", image: "etcd:3.5")
+        secure.engine = plain.engine
+        #expect(secure.renewsProgram(of: plain))
     }
 }

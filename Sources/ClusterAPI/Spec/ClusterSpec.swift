@@ -121,13 +121,15 @@ package struct ClusterSpec: Hashable, Sendable {
         package var rootPassword = RootPassword()
         /// A file with the name and password of a user who may do everything; nil: it is nobody.
         package var credentialsFile: String?
+        /// On Kubernetes, in place of `credentialsFile`.
+        package var credentialsSecretRef: Backup.SecretRef?
         /// True: restored data that has authentication enabled may be served without it.
         package var allowsUnauthenticated: Bool?
 
         package init() {}
 
         /// The spec names the user that the operator logs in as.
-        package var hasCredentials: Bool { credentialsFile != nil }
+        package var hasCredentials: Bool { credentialsFile != nil || credentialsSecretRef != nil }
     }
 
     /// When the operator does something about a member that does not serve.

@@ -5,6 +5,7 @@
 extension EtcdCluster {
     static let passwordPath = "spec.auth.rootPassword"
     static let passwordSecretPath = "spec.auth.rootPassword.secretKeyRef"
+    static let userSecretPath = "spec.auth.credentialsSecretRef"
 
     static let securityGroups: [FieldGroup] = [
         FieldGroup("spec.tls", isAlternative: true, "TLS for client and peer traffic."),
@@ -39,6 +40,11 @@ extension EtcdCluster {
             passwordSecretPath,
             isAlternative: true,
             "Kubernetes only. A Secret in place of file."
+        ),
+        FieldGroup(
+            userSecretPath,
+            isAlternative: true,
+            "Kubernetes only. A Secret in place of credentialsFile."
         ),
     ]
 
@@ -148,6 +154,18 @@ extension EtcdCluster {
             .secretKey,
             "Key that holds the password."
         ),
+        .text(
+            "spec.auth.credentialsSecretRef.name",
+            optional: \.spec.auth.credentialsSecretRef[or: .init()].name.orNil,
+            .objectName,
+            secretSummary
+        ),
+        .text(
+            "spec.auth.credentialsSecretRef.key",
+            optional: \.spec.auth.credentialsSecretRef[or: .init()].key,
+            .secretKey,
+            "Key that holds NAME:PASSWORD of an etcd user with the root role."
+        ),
     ]
 
     /// The fields that are set and name Secrets.
@@ -157,6 +175,7 @@ extension EtcdCluster {
             paths.append("\(path).secretName")
         }
         if spec.auth.rootPassword.secretKeyRef != nil { paths.append(Self.passwordSecretPath) }
+        if spec.auth.credentialsSecretRef != nil { paths.append(Self.userSecretPath) }
         return paths
     }
 
@@ -164,7 +183,7 @@ extension EtcdCluster {
     var securityFilePaths: [(path: String, advice: String)] {
         var found: [(path: String, advice: String)] = []
         if spec.auth.credentialsFile != nil {
-            found.append((path: "spec.auth.credentialsFile", advice: "use spec.auth.enabled"))
+            found.append((path: "spec.auth.credentialsFile", advice: "use \(Self.userSecretPath)"))
         }
         if spec.auth.rootPassword.file != nil {
             let advice = "use \(Self.passwordSecretPath)"

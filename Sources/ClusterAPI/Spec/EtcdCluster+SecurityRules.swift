@@ -73,6 +73,7 @@ extension EtcdCluster {
         },
         exactlyOne("file", "secretKeyRef", in: passwordPath),
         requires(["name", "key"], in: passwordSecretPath),
+        requires(["name", "key"], in: userSecretPath),
     ]
 
     private static let securityAdvice: Rules = [

@@ -37,9 +37,10 @@ extension ClusterSpec {
     /// In all other cases they keep the copy that they have (safety rule 35).
     package func renewsProgram(of other: ClusterSpec) -> Bool {
         if engine != other.engine || restartedAt != other.restartedAt { return true }
-        // An older `etcd-member` refuses the TLS flags. Both directions count, so that reverting
-        // the edit also reverts the program.
-        guard case .embedded = engine else { return false }
+        // An older `etcd-member` refuses the TLS flags, and an older agent beside an etcd image
+        // takes no certificates. Both directions count, so that reverting the edit also reverts
+        // the program.
+        if case .etcd(_, _, nil) = engine { return false }
         return tls.isEnabled != other.tls.isEnabled
     }
 }

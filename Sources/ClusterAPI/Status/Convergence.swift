@@ -107,6 +107,8 @@ extension EtcdCluster {
         "spec.auth.rootPassword.secretKeyRef.name": .live,
         "spec.auth.rootPassword.secretKeyRef.key": .live,
         "spec.auth.credentialsFile": .live,
+        "spec.auth.credentialsSecretRef.name": .live,
+        "spec.auth.credentialsSecretRef.key": .live,
         "spec.auth.allowUnauthenticated": .live,
         "spec.healing.unhealthyAfter": .live,
         "spec.healing.replaceAfter": .live,

@@ -61,7 +61,7 @@ package struct AuthObserver: Sendable {
 
         var accounts: Accounts?
         var problem: String?
-        if auth.enabled != nil {
+        if auth.enabled != nil || auth.credentialsSecretRef != nil {
             do throws(OperatorError) {
                 guard let passwords else { throw OperatorError.authUnsupported }
                 accounts = try await passwords.accounts(for: auth)

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// Keeps the passwords of the etcd users that the operator manages. It is used only while
-/// `spec.auth.enabled` is set.
+/// `spec.auth.enabled` or `spec.auth.credentialsSecretRef` is set.
 package protocol Passwords: Sendable {
     /// The accounts that the spec asks for, as far as their passwords are known. It writes nothing,
     /// and is called in every reconcile.

@@ -139,7 +139,7 @@ extension Observation {
             let user =
                 spec.auth.enabled == true && !spec.auth.hasCredentials
                 ? "the user etcd-operator has its saved password"
-                : "spec.auth.credentialsFile names a user with the root role"
+                : "\(credentialsField) names a user with the root role"
             return "\(denial): check \(tls)that \(user)"
         }
     }

@@ -26,6 +26,10 @@ extension ClusterView {
     }
 
     func noteAuthentication(_ findings: inout Findings) {
+        // Without `enabled`, only the Secret of `credentialsSecretRef` can have a problem.
+        if spec.auth.enabled == nil, let problem = seen.auth?.problem {
+            findings.note(.unmet, .passwordUnusable, problem)
+        }
         guard let isWanted = spec.auth.enabled, record.phase == .bootstrapped, isMeantToRun else {
             return
         }
@@ -53,8 +57,16 @@ extension Observation {
             ? "set spec.auth.rootPassword to root's current password"
             : "set spec.auth.enabled to true and spec.auth.rootPassword to root's current password"
         return "authentication is on, and the operator's passwords are lost or rejected: put its "
-            + "saved passwords back, \(remedy), name a root user in spec.auth.credentialsFile, "
+            + "saved passwords back, \(remedy), name a root user in \(credentialsField), "
             + "or restore a backup"
+    }
+
+    /// The field that names the operator's user on this cluster's runtime.
+    var credentialsField: String {
+        guard case .read(let record) = record, record.slots.first?.domain != nil else {
+            return "spec.auth.credentialsFile"
+        }
+        return "spec.auth.credentialsSecretRef"
     }
 
     /// A new cluster publishes no endpoints while it is still open to every client.
