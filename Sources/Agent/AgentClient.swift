@@ -76,7 +76,7 @@ package final class AgentClient: AgentConnection {
             case .salvage, .seed: .seconds(1800)
             case .readSnapshot, .walEnd, .isAuthenticationEnabled: .seconds(120)
             case .clusterVersion, .verifyWAL: .seconds(120)
-            case .updateCopy: .seconds(3)
+            case .updateCopy, .replaceCertificates: .seconds(3)
             default: .seconds(15)
             }
         let request = AgentRequest.Execute(order, to: recipient, uid: uid, serial: serial)

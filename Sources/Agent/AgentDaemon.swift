@@ -1,9 +1,7 @@
 import Controller
 package import Logging
 import Machine
-import MemberClient
 import MutualTLS
-import NIOPosix
 import Planning
 import Storage
 import Synchronization
@@ -13,7 +11,6 @@ package final class AgentDaemon: Sendable {
     private static let interval = Duration.milliseconds(250)
 
     private let agent: MemberAgent
-    private let members: EtcdMembers
     private let output: @Sendable ([UInt8]) -> Void
     private let isReady = Mutex(false)
 
@@ -30,8 +27,6 @@ package final class AgentDaemon: Sendable {
         // Nothing is pinned there: the image fixes the binary.
         let folder = root.root + "/bin"
         let programs = MemberProgram(folder: folder, embedded: nil, on: root.disk, events: events)
-        let members = EtcdMembers(group: MultiThreadedEventLoopGroup(numberOfThreads: 1))
-        self.members = members
         self.output = output
         agent = MemberAgent(
             identity,
@@ -110,12 +105,12 @@ package final class AgentDaemon: Sendable {
     }
 
     private func checkReadiness() async {
-        let url = "http://" + hostPort(agent.identity.podIP, agent.identity.slot.clientPort)
+        let address = hostPort(agent.identity.podIP, agent.identity.slot.clientPort)
+        var probe = ReadinessProbe(certificates: agent.volume.certificatesPath)
         while await pause(for: Self.interval) {
             let mayServe = agent.isRunning && !agent.processes.isStopping(agent.volume.files.data)
-            // Without a URL the connection is closed, so the next process gets a new one.
-            let probes = await members.greet(mayServe ? [url] : [])
-            let isServing = probes.contains { $0.isServing && !$0.isLearner }
+            let scheme: String = agent.state.withLock { $0.servesTLS ? "https" : "http" }
+            let isServing = await probe.isReady(at: mayServe ? "\(scheme)://\(address)" : nil)
             isReady.withLock { $0 = isServing }
         }
     }

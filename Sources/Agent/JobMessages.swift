@@ -23,6 +23,7 @@ struct JobMessages: Sendable {
     private static let phrases: [(old: String, new: String)] = [
         ("/proc/self/exe ", ""),
         ("s3.credentialsFile", "s3.credentialsSecretRef"),
+        ("auth.credentialsFile", "auth.credentialsSecretRef"),
         ("s3.caFile", "s3.caSecretRef"),
         ("the file named by", "the Secret named by"),
         ("encryption.keyFile", "encryption.keySecretRef"),

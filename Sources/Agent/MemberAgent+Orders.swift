@@ -147,7 +147,7 @@ extension MemberAgent {
             result = try volume.readSnapshot(path, at: offset)
         case .writeSnapshot(let chunk, let offset):
             try volume.writeSnapshot(chunk, at: offset)
-        case .seed(let seed, var snapshot, let sha256, let token, let record):
+        case .seed(let seed, var snapshot, let sha256, let token, let record, let rootUsers):
             try checkIsSeed(seed.name, in: record)
             guard try volume.sha256(of: AgentVolume.receivedSnapshot) == sha256 else {
                 // Not `.damaged`, which would blame the survivor's data.
@@ -155,6 +155,9 @@ extension MemberAgent {
             }
             try volume.initialize(for: record)
             snapshot.snapshot = AgentVolume.receivedSnapshot
+            let memory = MemoryFiles(directory: volume.directory)
+            defer { memory.removeRootUsers() }
+            if let rootUsers { try memory.store(rootUsers: rootUsers) }
             try await volumes.seed(seed, from: snapshot, token: token, in: record)
             _ = try await clearRecoveryWork()
         case .clearSeed(let record):
@@ -171,6 +174,10 @@ extension MemberAgent {
             guard try volume.owner() != nil else { break }
             record.recovery?.retiring = [member]
             try await volumes.retireOldMembers(of: record)
+        case .replaceCertificates(let files):
+            try certificateWrites.withLock { _ throws(OperatorError) in
+                try volume.replaceCertificates(with: files)
+            }
         }
         return result
     }
@@ -200,6 +207,7 @@ extension Order {
     fileprivate var isExclusive: Bool {
         switch self {
         case .stop, .state, .isAuthenticationEnabled, .checkSpaceToSalvage, .readSnapshot: false
+        case .replaceCertificates: false
         default: true
         }
     }

@@ -24,6 +24,8 @@ package final class MemberAgent: Sendable {
         var isBusy = false
         var isShuttingDown = false
         var isNameResolved = false
+        /// The latest process was started with certificates.
+        var servesTLS = false
     }
 
     /// How long operators must be silent before the agent restarts its member unasked.
@@ -44,6 +46,8 @@ package final class MemberAgent: Sendable {
     let ledger: Mutex<OrderLedger>
     /// Never held during I/O.
     let state: Mutex<State>
+    /// Held while the member's certificate files are replaced.
+    let certificateWrites = Mutex(())
     private let runtime: ProcessRuntime
     private let root: String
     private let binary: String
@@ -145,6 +149,7 @@ package final class MemberAgent: Sendable {
         report.slowSyncs = known.slowSyncs
         report.isNameResolved = known.isNameResolved
         report.epoch = known.epoch
+        report.certificates = volume.certificateFiles
         return report
     }
 
@@ -185,7 +190,11 @@ package final class MemberAgent: Sendable {
         var command = identity.listeningOnWildcard(arguments)
         command += ["--data-dir=\(files.data)", "--initial-cluster-state=\(initial.rawValue)"]
         let id = try processes.start(binary, command, data: files.data, log: files.log)
-        state.withLock { $0.lastCause = nil }
+        let servesTLS = arguments.contains { $0.hasPrefix("--cert-file=") }
+        state.withLock { state in
+            state.lastCause = nil
+            state.servesTLS = servesTLS
+        }
         logger.info("started the member as process \(id)")
         return "process \(id)"
     }

@@ -1,4 +1,5 @@
 package import Controller
+package import Credentials
 import FoundationEssentials
 package import Planning
 
@@ -33,12 +34,14 @@ package enum Order: Sendable, Codable {
     /// Stores a chunk for `seed`. Offset 0 discards what was stored before.
     case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
     /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
+    /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
     case seed(
         member: ClusterRecord.Member,
         snapshot: Recovery.Salvaged,
         sha256: String,
         token: String,
-        record: ClusterRecord
+        record: ClusterRecord,
+        rootUsers: SecretText? = nil
     )
     /// Sets `flag`, to false if it must be repeated. Refused for a member that `record` names.
     case clearSeed(record: ClusterRecord)
@@ -46,6 +49,8 @@ package enum Order: Sendable, Codable {
     case clearRecoveryWork
     /// Refused unless the record's recovery retires the member.
     case retire(record: ClusterRecord)
+    /// Leaves exactly these files in the directory that `AgentReport.certificates` names.
+    case replaceCertificates(files: [CertificateFile])
 
     /// Sorts the orders of all operators that a cluster has had.
     package struct Serial: Hashable, Comparable, Sendable, Codable {

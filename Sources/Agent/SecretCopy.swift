@@ -21,13 +21,7 @@ struct SecretCopy: Hashable, Sendable {
             }
             throw error
         }
-        try onDisk { () throws(DiskError) in
-            if try disk.status(path) != nil, try disk.read(path, maxSize: 1 << 20) == wanted {
-                return
-            }
-            try disk.createDirectory(path.parent)
-            try disk.replace(path, with: wanted)
-        }
+        try disk.update(path, to: wanted)
     }
 
     private func content(on disk: any Disk) throws(OperatorError) -> [UInt8] {
@@ -57,6 +51,17 @@ struct SecretCopy: Hashable, Sendable {
                 "Secret \(reference.name) does not exist or has no key \(key)",
                 remedy: "create it in the cluster's namespace, or correct spec.backup"
             )
+        }
+    }
+}
+
+extension Disk {
+    /// Replaces a file that only its owner can read, unless it has this content already.
+    func update(_ path: String, to bytes: [UInt8]) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            if try status(path) != nil, try read(path, maxSize: 1 << 20) == bytes { return }
+            try createDirectory(path.parent)
+            try replace(path, with: bytes)
         }
     }
 }

@@ -145,6 +145,9 @@ package final class WorkAgent: Sendable {
         var failure: OperatorError?
         do throws(OperatorError) {
             if let site = request.site { try volume.directory.save(site: site) }
+            if let credentials = request.credentials {
+                try MemoryFiles(directory: volume.directory).store(credentials)
+            }
             try volume.save(request.record, spec: mounts.localSpec)
         } catch {
             failure = error

@@ -9,11 +9,13 @@ package protocol WorkConnection: Sendable {
     ///
     /// - Parameters:
     ///   - status: Nil keeps the stored one.
+    ///   - credentials: Sent each time, since a new Pod has none.
     ///   - epoch: The record's. A request is refused if the agent has seen a higher one.
     func observeWork(
         _ record: ClusterRecord,
         status: ClusterStatus?,
         requests: [EtcdBackup],
+        credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport
 
@@ -102,6 +104,7 @@ extension AgentRequest {
         package var requests: [EtcdBackup] = []
         /// Identifies the Kubernetes cluster.
         package var site: String?
+        package var credentials: JobCredentials?
 
         package init(to recipient: Recipient, record: ClusterRecord, epoch: UInt64) {
             self.recipient = recipient

@@ -79,6 +79,10 @@ package struct WorkMounts: Hashable, Sendable {
         }
         var local = spec
         local.backup = backup
+        if spec.auth.credentialsSecretRef != nil {
+            local.auth.credentialsFile = MemoryFiles.userPath
+            local.auth.credentialsSecretRef = nil
+        }
         localSpec = local
         self.copies = copies
         let names = Set(copies.map(\.reference.name)).sorted()

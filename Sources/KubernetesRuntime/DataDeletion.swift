@@ -217,10 +217,12 @@ package final class DataDeletion: Sendable {
         for claim in try await list(.claims, of: record) where claim.name.contains(record.uid) {
             try await delete(.claims, claim)
         }
-        let name = ClusterObjects(record, owner: .null).secretName
-        let secret = try await api.get(.secrets, namespace: record.namespace, name: name)
-        if let secret, secret.labels[MetadataKey.uid] == record.uid {
-            try await delete(.secrets, secret)
+        for kind in ClusterSecret.allCases {
+            let name = kind.name(in: record.cluster)
+            let secret = try await api.get(.secrets, namespace: record.namespace, name: name)
+            if let secret, secret.labels[MetadataKey.uid] == record.uid {
+                try await delete(.secrets, secret)
+            }
         }
         try await delete(.configMaps, stored)
     }

@@ -220,8 +220,13 @@ final class Supervisor: Sendable {
             records: records,
             runtime: runtime,
             volumes: runtime,
-            members: EtcdMembers(group: MultiThreadedEventLoopGroup.singleton),
+            members: EtcdMembers(
+                group: MultiThreadedEventLoopGroup.singleton,
+                access: runtime.access
+            ),
             programs: ImageStore(image: configuration.memberImage),
+            certificates: PodCertificates(runtime),
+            passwords: PodPasswords(runtime),
             clocks: .machine,
             logger: logger
         )

@@ -98,6 +98,7 @@ extension PodRuntime {
             record,
             status: records.publisher.latest,
             requests: context.backupRequests(),
+            credentials: identity.withLock { $0.forJobs },
             epoch: records.epoch
         )
     }

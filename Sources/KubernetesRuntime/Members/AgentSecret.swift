@@ -12,14 +12,10 @@ struct AgentSecret: Sendable {
     let credentials: AgentClient.Credentials
 
     init(_ data: Object, of cluster: ClusterName) throws(OperatorError) {
-        func pem(_ key: String) -> String? {
-            guard let text = data[key].stringValue, let bytes = Data(base64Encoded: text) else {
-                return nil
-            }
-            return String(decoding: bytes, as: UTF8.self)
-        }
-        guard let authority = pem("ca.crt"), let certificate = pem("operator.crt"),
-            let key = pem("operator.key")
+        let secret: Object = ["data": data]
+        guard let authority = secret.secretText("ca.crt"),
+            let certificate = secret.secretText("operator.crt"),
+            let key = secret.secretText("operator.key")
         else {
             throw OperatorError(
                 .state,

@@ -41,7 +41,7 @@ package struct ClusterObjects: Sendable {
         self.owner = owner
     }
 
-    var secretName: String { "\(record.name)-agent" }
+    var secretName: String { ClusterSecret.agent.name(in: record.cluster) }
 
     func claimName(of member: String) -> String { "\(member)-\(record.uid)" }
 
@@ -53,7 +53,7 @@ package struct ClusterObjects: Sendable {
     package var clientService: Object {
         var service = ownedObject(record.name)
         service["spec", "selector"] = .strings(incarnationLabels)
-        service["spec", "ports"] = [["name": "client", "port": 2379]]
+        service["spec", "ports"] = [clientPort]
         return service
     }
 
@@ -64,10 +64,26 @@ package struct ClusterObjects: Sendable {
         service["spec", "publishNotReadyAddresses"] = true
         service["spec", "selector"] = .strings(clusterLabels)
         service["spec", "selector", MetadataKey.role] = "member"
-        service["spec", "ports"] = [
-            ["name": "client", "port": 2379], ["name": "peer", "port": 2380],
-        ]
+        service["spec", "ports"] = [clientPort, peerPort]
         return service
+    }
+
+    private var clientPort: Object {
+        let isSecure = record.members.allSatisfy { member in
+            member.launch.map { !$0.servesPlaintext } ?? !record.applied.spec.tls.servesPlaintext
+        }
+        return servicePort("client", 2379, isSecure: isSecure)
+    }
+
+    private var peerPort: Object {
+        servicePort("peer", 2380, isSecure: record.members.allSatisfy { $0.hasPeerTLS })
+    }
+
+    /// The name stays the same with TLS, because ServiceMonitors and Ingresses refer to it.
+    private func servicePort(_ name: String, _ number: Int64, isSecure: Bool) -> Object {
+        var port: Object = ["name": .string(name), "port": .integer(number)]
+        if isSecure { port["appProtocol"] = "https" }
+        return port
     }
 
     package var disruptionBudget: Object {
@@ -245,7 +261,7 @@ package struct ClusterObjects: Sendable {
         return labels
     }
 
-    private func object(_ name: String) -> Object {
+    func object(_ name: String) -> Object {
         var labels = clusterLabels
         labels["app.kubernetes.io/name"] = "etcd"
         labels["app.kubernetes.io/managed-by"] = "etcd-operator"

@@ -18,6 +18,7 @@ extension PodRuntime {
             state.members = state.members.filter { names.contains($0.key) }
         }
         let sharedError = await ensureSharedObjects(record)
+        await maintainPasswords(record)
         if record.accepted.spec.paused { return }
         // A running cluster heals without its Services or PDB, but a new one does not start.
         let hasSecret = memory.withLock { $0.secret != nil }

@@ -81,7 +81,8 @@ extension PodRuntime {
         as state: InitialState
     ) async throws(OperatorError) -> String {
         let name = member.name
-        let result = try await send(.start(arguments: arguments, state: state), to: name)
+        let files = try certificateArguments(of: member)
+        let result = try await send(.start(arguments: arguments + files, state: state), to: name)
         return "\(result.process ?? "a process") in Pod \(name)"
     }
 

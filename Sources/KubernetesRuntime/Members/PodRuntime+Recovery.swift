@@ -2,6 +2,7 @@ import Agent
 package import Controller
 import KubernetesAPI
 package import Planning
+import Synchronization
 
 /// A recovery: the survivor's agent makes a snapshot, and the seed's agent restores it.
 extension PodRuntime {
@@ -43,7 +44,8 @@ extension PodRuntime {
             snapshot: snapshot,
             sha256: digest,
             token: token,
-            record: record
+            record: record,
+            rootUsers: identity.withLock { $0.rootUsers }
         )
         try await send(order, to: member.name)
         try await copySafetyBackup(of: record)

@@ -54,10 +54,13 @@ package final class PodRuntime: Runtime, Volumes {
     let records: ConfigMapRecords
     let memory = Mutex(State())
     let work = Mutex(WorkState())
+    let identity = Mutex(OperatorIdentity())
+    let secrets: SecretCache
 
     package init(context: ClusterContext, records: ConfigMapRecords) {
         self.context = context
         self.records = records
+        secrets = SecretCache(context)
     }
 
     var namespace: String { context.name.namespace }
@@ -138,11 +141,7 @@ package final class PodRuntime: Runtime, Volumes {
         if let cached { return cached }
         guard let found = try await read(resource, name, namespace: namespace) else { return nil }
         if found.labels[MetadataKey.uid] == record.uid { return found }
-        throw OperatorError(
-            .foreign,
-            "\(resource.kind) \(name) exists but lacks the label \(MetadataKey.uid)=\(record.uid)",
-            remedy: "delete it if it is left from an earlier cluster, or rename this cluster"
-        )
+        throw OperatorError(foreign: resource, name, uid: record.uid)
     }
 
     func read(

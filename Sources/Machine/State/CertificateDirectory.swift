@@ -18,8 +18,8 @@ package struct CertificateDirectory: CertificateStore, CertificateDelivery {
     private static let maxSize = 16 << 20
 
     /// The operator's certificate and key, in one file.
-    var operatorIdentity: String { path + "/operator/tls.pem" }
-    var operatorAuthorities: String { path + "/operator/ca.crt" }
+    package var operatorIdentity: String { path + "/operator/tls.pem" }
+    package var operatorAuthorities: String { path + "/operator/ca.crt" }
 
     /// The directory that a member's flags name.
     package func directory(of member: String) -> String { "\(path)/members/\(member)" }
@@ -68,10 +68,14 @@ package struct CertificateDirectory: CertificateStore, CertificateDelivery {
         _ files: [CertificateFile],
         to member: ClusterRecord.Member
     ) async throws(OperatorError) -> String? {
-        for file in files {
-            try write(Array(file.content.utf8), to: "\(directory(of: member.name))/\(file.name)")
-        }
+        try store(files, for: member.name)
         return nil
+    }
+
+    package func store(_ files: [CertificateFile], for member: String) throws(OperatorError) {
+        for file in files {
+            try write(Array(file.content.utf8), to: "\(directory(of: member))/\(file.name)")
+        }
     }
 
     package func removeFiles(besides members: [String]) async throws(OperatorError) {

@@ -1,0 +1,71 @@
+import Controller
+package import Credentials
+import Crypto
+import Hex
+import Machine
+import Storage
+
+extension AgentReport {
+    /// The member's certificate files.
+    package struct CertificateFiles: Hashable, Sendable, Codable {
+        /// The directory that the member's flags must name.
+        package var directory: String
+        /// As `digest(of:)` computes it; nil if the files cannot be read.
+        package var digest: String?
+
+        package init(directory: String, digest: String?) {
+            self.directory = directory
+            self.digest = digest
+        }
+
+        /// Lets the operator compare files without receiving keys. Their order does not matter.
+        package static func digest(of files: [CertificateFile]) -> String {
+            var hasher = SHA256()
+            for file in files.sorted(by: { $0.name < $1.name }) {
+                hasher.update(data: Array("\(file.name)\0\(file.content)\0".utf8))
+            }
+            return hexadecimal(hasher.finalize())
+        }
+    }
+}
+
+/// The certificates are on the volume rather than in memory, so that the agent can restart its
+/// member without an operator even after the node has rebooted.
+extension AgentVolume {
+    var certificatesPath: String { directory.certificates.directory(of: member) }
+
+    var certificateFiles: AgentReport.CertificateFiles {
+        // The operator then sends them again, and that order reports the error.
+        let files: [CertificateFile]? = try? readCertificates()
+        let digest: String? = files.map { AgentReport.CertificateFiles.digest(of: $0) }
+        return AgentReport.CertificateFiles(directory: certificatesPath, digest: digest)
+    }
+
+    /// Leaves exactly these files. Each is replaced atomically, in the order given.
+    func replaceCertificates(with files: [CertificateFile]) throws(OperatorError) {
+        if let file = files.first(where: { $0.name.contains("/") }) {
+            throw OperatorError(.refused, "\(file.name) is not the name of a certificate file")
+        }
+        try directory.certificates.store(files, for: member)
+        try onDisk { () throws(DiskError) in
+            for name in try certificateNames() where !files.contains(where: { $0.name == name }) {
+                try directory.disk.removeAll("\(certificatesPath)/\(name)")
+            }
+        }
+    }
+
+    private func certificateNames() throws(DiskError) -> [String] {
+        guard try directory.disk.status(certificatesPath) != nil else { return [] }
+        return try directory.disk.list(certificatesPath)
+    }
+
+    private func readCertificates() throws(DiskError) -> [CertificateFile] {
+        var files: [CertificateFile] = []
+        for name in try certificateNames() {
+            let bytes = try directory.disk.read("\(certificatesPath)/\(name)", maxSize: 4 << 20)
+            let content = String(decoding: bytes, as: UTF8.self)
+            files.append(CertificateFile(name: name, content: content))
+        }
+        return files
+    }
+}

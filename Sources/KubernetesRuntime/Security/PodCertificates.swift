@@ -1,0 +1,165 @@
+import Agent
+package import ClusterAPI
+package import Controller
+import Credentials
+import KubernetesAPI
+package import Planning
+import Synchronization
+
+/// Keeps a cluster's certificates in Secrets, and delivers them through the agents.
+package struct PodCertificates: Certificates {
+    private let runtime: PodRuntime
+    private let manager: CertificateManager
+
+    package init(_ runtime: PodRuntime) {
+        self.runtime = runtime
+        manager = CertificateManager(
+            store: CertificateSecrets(runtime: runtime),
+            delivery: AgentDelivery(runtime: runtime)
+        )
+    }
+
+    package func reconcile(
+        _ record: ClusterRecord,
+        at now: Timestamp
+    ) async -> CertificateObservation? {
+        guard var observed = await manager.reconcile(record, at: now) else { return nil }
+        // The rollout would keep that Pod, and stop a member that it then cannot start.
+        if !record.hasMembersWithTLS, let name = record.members.map(\.name).first(where: isStuck) {
+            observed.trustHash = nil
+            observed.problem =
+                "Pod \(name) runs an older build of \(runtime.context.memberImage), which has no "
+                + "TLS; give the operator's image a new tag"
+        }
+        return observed
+    }
+
+    package func provide(
+        for member: ClusterRecord.Member,
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> String? {
+        try await manager.provide(for: member, in: record, at: now)
+    }
+
+    /// The member's agent has no TLS, although its Pod names the current image.
+    private func isStuck(_ member: String) -> Bool {
+        let evidence = runtime.entry(of: member).evidence
+        guard let report = evidence.report, report.certificates == nil else { return false }
+        let container: Object? = evidence.pod?["spec", "containers"].items.first
+        return container?["image"].stringValue == runtime.context.memberImage
+    }
+}
+
+/// Stores both documents in the Secret `<cluster>-pki`.
+private struct CertificateSecrets: CertificateStore {
+    let runtime: PodRuntime
+
+    private var name: String { ClusterSecret.pki.name(in: runtime.context.name) }
+
+    func load(_ document: CertificateDocument) async throws(OperatorError) -> [UInt8]? {
+        let record = try runtime.currentRecord()
+        guard let secret = try await runtime.secrets.own(name, of: record) else {
+            guard record.tlsSpec?.mode == .auto, record.hasMembersWithTLS else { return nil }
+            // New CAs would lock out every client at once, while the members serve them well.
+            throw OperatorError(
+                .notFound,
+                "Secret \(name), which holds the CAs in use, does not exist",
+                remedy: "restore it; to replace the CAs at once, create it empty with the label "
+                    + "\(MetadataKey.uid)=\(record.uid)"
+            )
+        }
+        return secret.secretText("\(document.rawValue).json").map { Array($0.utf8) }
+    }
+
+    func save(_ bytes: [UInt8], as document: CertificateDocument) async throws(OperatorError) {
+        let values: [String: String?] = [
+            "\(document.rawValue).json": String(decoding: bytes, as: UTF8.self)
+        ]
+        try await runtime.secrets.update(name, with: values, of: try runtime.currentRecord())
+    }
+
+    func read(_ source: ClusterSpec.TLS.Source) async throws(OperatorError) -> CertificateBundle {
+        guard let name = source.secretName else {
+            throw OperatorError(.refused, "each entry of spec.tls.provided needs a secretName")
+        }
+        let texts = try await runtime.secrets.texts(
+            of: ["tls.crt", "tls.key", "ca.crt"],
+            in: name,
+            field: "spec.tls.provided"
+        )
+        return CertificateBundle(certificate: texts[0], key: texts[1], authorities: texts[2])
+    }
+}
+
+/// Sends members their files, and gives applications the Secret `<cluster>-client`.
+private struct AgentDelivery: CertificateDelivery {
+    let runtime: PodRuntime
+
+    func publish(_ clients: ClientCertificates) async throws(OperatorError) {
+        // First, so that the operator keeps its access if the Secret cannot be written.
+        runtime.identity.withLock { $0.certificates = clients }
+        let values: [String: String?] = [
+            "ca.crt": clients.authorities,
+            "tls.crt": clients.application?.certificate,
+            "tls.key": clients.application?.key,
+        ]
+        let name = ClusterSecret.client.name(in: runtime.context.name)
+        try await runtime.secrets.ensure(name, has: values, of: try runtime.currentRecord())
+    }
+
+    /// Goes by the agent's last report, which shows files that were lost or changed.
+    func deliver(
+        _ files: [CertificateFile],
+        to member: ClusterRecord.Member
+    ) async throws(OperatorError) -> String? {
+        let name = member.name
+        let known = runtime.entry(of: name)
+        guard let report = known.evidence.report else { return "\(name): \(known.absence.message)" }
+        guard let held = report.certificates else { return runtime.lacksTLS(name).description }
+        let digest = AgentReport.CertificateFiles.digest(of: files)
+        if held.digest == digest { return nil }
+        do throws(OperatorError) {
+            try await runtime.send(.replaceCertificates(files: files), to: name)
+        } catch {
+            // The Pod has gone since its report, or another order overtook this one.
+            if error.code == .control || error.code == .refused { return error.description }
+            throw error
+        }
+        runtime.memory.withLock { $0.members[name]?.evidence.report?.certificates?.digest = digest }
+        return nil
+    }
+
+    /// A removed member's files go with its PVC. So this matters only when TLS has been turned off.
+    func removeFiles(besides members: [String]) async throws(OperatorError) {
+        guard members.isEmpty else { return }
+        runtime.identity.withLock { $0.certificates = nil }
+        for member in try runtime.currentRecord().members {
+            guard runtime.entry(of: member.name).evidence.report?.certificates != nil else {
+                continue
+            }
+            if let why = try await deliver([], to: member) { throw OperatorError(.control, why) }
+        }
+    }
+}
+
+extension PodRuntime {
+    /// The flags that name the member's certificate files; empty if it starts without TLS.
+    func certificateArguments(of member: ClusterRecord.Member) throws(OperatorError) -> [String] {
+        guard let tls = (member.next ?? member.launch)?.tls else { return [] }
+        guard let files = entry(of: member.name).evidence.report?.certificates else {
+            throw lacksTLS(member.name)
+        }
+        return tls.fileArguments(directory: files.directory)
+    }
+
+    fileprivate func lacksTLS(_ member: String) -> OperatorError {
+        OperatorError(.refused, "Pod \(member) runs an image that is too old for TLS")
+    }
+}
+
+extension ClusterRecord {
+    fileprivate var hasMembersWithTLS: Bool {
+        members.contains { $0.launched && $0.launch?.tls != nil }
+    }
+}

@@ -1,0 +1,95 @@
+import Agent
+import ClusterAPI
+import Controller
+import Credentials
+import EtcdClient
+package import MemberClient
+import Planning
+import Synchronization
+import TLS
+
+/// What the operator and its jobs connect to members with, as last read from the Secrets. A value
+/// stays while its Secret is missing or damaged.
+struct OperatorIdentity: Sendable {
+    var certificates: ClientCertificates?
+    var managed: RootUsers?
+    /// From `spec.auth.credentialsSecretRef`.
+    var named: EtcdUser?
+    /// Why a Secret with passwords cannot be used. `PodPasswords` reports it.
+    var problem: OperatorError?
+    /// A member has asked for a login, which it may do although the spec says nothing of users.
+    var wasAskedToLogIn = false
+
+    var user: EtcdUser? { named ?? managed.map { EtcdUser($0.operator) } }
+
+    var rootUsers: SecretText? {
+        managed.map { SecretText(String(decoding: $0.file, as: UTF8.self)) }
+    }
+
+    var forJobs: JobCredentials {
+        var credentials = JobCredentials()
+        credentials.authorities = certificates?.authorities
+        credentials.identity = certificates.map { SecretText($0.operator.combined) }
+        credentials.rootUsers = rootUsers
+        if let named {
+            credentials.user = SecretText(named.untrimmedLine ?? "\(named.name):\(named.password)")
+        }
+        return credentials
+    }
+}
+
+extension PodRuntime {
+    /// The operator dials members by their DNS names, which their certificates cover.
+    package var access: ClusterAccess {
+        ClusterAccess(user: { try self.currentUser() }, tls: { try self.currentTLS() })
+    }
+
+    private func currentUser() throws(OperatorError) -> EtcdUser? {
+        let known = identity.withLock { state -> OperatorIdentity in
+            state.wasAskedToLogIn = true
+            return state
+        }
+        if known.user == nil, let problem = known.problem { throw problem }
+        return known.user
+    }
+
+    private func currentTLS() throws(OperatorError) -> TLSSettings {
+        guard let certificates = identity.withLock({ $0.certificates }) else {
+            throw OperatorError(.state, "the operator has no certificate for \(context.name)")
+        }
+        var settings = TLSSettings()
+        settings.trustedCAs = .text(certificates.authorities)
+        settings.certificate = .text(certificates.operator.certificate)
+        settings.key = .text(certificates.operator.key)
+        return settings
+    }
+
+    /// Follows the Secrets with passwords. A cluster that uses none causes no request.
+    func maintainPasswords(_ record: ClusterRecord) async {
+        let auth = record.accepted.spec.auth
+        let store = PasswordSecrets(runtime: self)
+        var failure: OperatorError?
+        do throws(OperatorError) {
+            var named: EtcdUser?
+            if let reference = auth.credentialsSecretRef {
+                named = try await store.user(in: reference)
+            }
+            let current = named
+            identity.withLock { $0.named = current }
+        } catch {
+            failure = error
+        }
+        // Authentication stays on if `enabled` is removed from the spec.
+        if record.usesSecurityFeatures || identity.withLock({ $0.wasAskedToLogIn }) {
+            do throws(OperatorError) {
+                if let users = try await store.rootUsers(), auth.enabled == true {
+                    try await store.publishRoot(of: users, in: record)
+                }
+            } catch {
+                failure = failure ?? error
+            }
+        }
+        let problem = failure
+        identity.withLock { $0.problem = problem }
+    }
+}
