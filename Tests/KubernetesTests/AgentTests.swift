@@ -12,7 +12,7 @@ import Synchronization
 import Testing
 
 /// The processes, tools and clock of one container.
-private final class FakeContainer: ProcessHost, RecoveryTools {
+final class FakeContainer: ProcessHost, RecoveryTools {
     struct State {
         var now = Duration.zero
         var isRunning = false
@@ -86,7 +86,7 @@ private final class FakeContainer: ProcessHost, RecoveryTools {
 }
 
 /// The agent of `orders-0`.
-private struct AgentFixture: Sendable {
+struct AgentFixture: Sendable {
     static let memberPath = "/volume/clusters/default/orders/members/orders-0"
 
     let disk: MemoryDisk

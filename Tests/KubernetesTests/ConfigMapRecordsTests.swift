@@ -8,9 +8,11 @@ import Synchronization
 import Testing
 
 /// Stores objects by kind and name, with resource versions, and has a clock that tests advance.
-private final class RecordServer: APIServer {
+final class RecordServer: APIServer {
     struct State {
         var objects: [String: Object] = [:]
+        /// The key of each request so far.
+        var requests: [String] = []
         var version = 0
         var losesNextResponse = false
         var now = Duration.zero
@@ -40,6 +42,7 @@ private final class RecordServer: APIServer {
         _ state: inout State
     ) -> Result<Object, APIError> {
         let key = "\(request.resource.plural)/\(request.name)"
+        state.requests.append(key)
         let conflict = APIError(status: 409, message: "conflict")
         var new = request.body
         if let old = state.objects[key] {

@@ -18,7 +18,9 @@ import Testing
     }
 
     private static let label = "etcd-operator.dev/delete-data"
-    private static let everything = ["backups", "db-0-u1", "db-7-u1", "db-agent", "db-record"]
+    private static let everything = [
+        "backups", "db-0-u1", "db-7-u1", "db-agent", "db-pki", "db-record",
+    ]
     private static let definitions = APIResource(plural: "", kind: "CustomResourceDefinition")
 
     private let fixture = LifecycleTests()
@@ -61,8 +63,10 @@ import Testing
         // These have the cluster's labels.
         claim["metadata", "name"] = "backups"
         server.put(.claims, claim)
-        claim["metadata", "name"] = "db-agent"
-        server.put(.secrets, claim)
+        for name in ["db-agent", "db-pki"] {
+            claim["metadata", "name"] = .string(name)
+            server.put(.secrets, claim)
+        }
     }
 
     private func startOperator() -> DataDeletion {

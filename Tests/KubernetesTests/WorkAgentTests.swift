@@ -1,6 +1,7 @@
 import Agent
 import ClusterAPI
 import Controller
+import EtcdClient
 import Logging
 import Machine
 import Planning
@@ -72,6 +73,36 @@ private final class HeldWork: BackupWork {
         let serial = Order.Serial(epoch: 2, sequence: sequence)
         let request = AgentRequest.ExecuteWork(order, to: recipient, uid: "aa", serial: serial)
         return try await agent.execute(request)
+    }
+
+    @Test func `jobs get the operator's credentials from memory, and keep them`() throws {
+        var named = record()
+        var reference = ClusterSpec.Backup.SecretRef()
+        reference.name = "user"
+        reference.key = "line"
+        named.accepted.spec.auth.credentialsSecretRef = reference
+        var request = AgentRequest.ObserveWork(to: recipient, record: named, epoch: 2)
+        for version in ["one", "two"] {
+            var credentials = JobCredentials()
+            credentials.authorities = "CAs"
+            credentials.identity = SecretText("key \(version)")
+            credentials.rootUsers = SecretText("root:r\netcd-operator:\(version)\n")
+            credentials.user = SecretText("admin:\(version)")
+            request.credentials = credentials
+            _ = try agent.observe(request)
+        }
+        #expect(!"\(request)".contains("key two"))
+        try observe(named)
+        let directory = root.cluster(ClusterName(name: "orders"))
+        let key = try directory.operatorFiles().key
+        #expect(try disk.read(key) == Array("key two".utf8))
+        #expect(try disk.target(of: key)?.hasPrefix("/dev/shm/") == true)
+        let user = try #require(try directory.record()?.accepted.spec.auth.credentialsFile)
+        #expect(user.hasPrefix("/dev/shm/"))
+        #expect(try disk.read(user) == Array("admin:two".utf8))
+        try observe(record())
+        #expect(try directory.user()?.password == "two")
+        #expect(try disk.target(of: directory.passwords.path)?.hasPrefix("/dev/shm/") == true)
     }
 
     @Test func `a claim becomes a directory below its mount`() {

@@ -10,9 +10,10 @@ struct ScenarioCluster: Sendable {
     let namespace: ScenarioNamespace
     private let writer: ScenarioWriter
 
-    private init(name: String) {
-        namespace = ScenarioNamespace(name: name)
-        writer = ScenarioWriter(endpoint: "http://quickstart.\(name).svc:2379")
+    private init(name: String, followsSecrets: Bool) {
+        let namespace = ScenarioNamespace(name: name)
+        self.namespace = namespace
+        writer = ScenarioWriter(in: namespace, followsSecrets: followsSecrets)
     }
 
     /// Installs the operator, starts the cluster, runs `body`, and deletes the namespace.
@@ -21,6 +22,7 @@ struct ScenarioCluster: Sendable {
     static func run(
         _ name: String,
         manifest: String? = nil,
+        followsSecrets: Bool = false,
         _ body: (ScenarioCluster) async throws -> Void
     ) async throws {
         let start = ContinuousClock.now
@@ -28,7 +30,10 @@ struct ScenarioCluster: Sendable {
         try await ScenarioOperator.install(image: image)
         report("install the chart", since: start)
 
-        let cluster = ScenarioCluster(name: "e2e-\(name)-\(Int.random(in: 10_000...99_999))")
+        let cluster = ScenarioCluster(
+            name: "e2e-\(name)-\(Int.random(in: 10_000...99_999))",
+            followsSecrets: followsSecrets
+        )
         let namespace = cluster.namespace
         try await namespace.create()
         let writer = cluster.writer

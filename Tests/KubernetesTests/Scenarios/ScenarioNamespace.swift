@@ -92,8 +92,12 @@ struct ScenarioPod: Equatable, Sendable {
 }
 
 /// Polls less often than `eventually`: each kubectl call takes CPU time from the cluster.
-func pollKubernetes(_ what: String, _ condition: () async throws -> Bool) async throws {
-    try await eventually(what, within: .seconds(120)) {
+func pollKubernetes(
+    _ what: String,
+    within limit: Duration = .seconds(120),
+    _ condition: () async throws -> Bool
+) async throws {
+    try await eventually(what, within: limit) {
         if try await condition() { return true }
         try await Task.sleep(for: .milliseconds(400))
         return false

@@ -2,18 +2,21 @@ import EtcdClient
 import EtcdProto
 import Foundation
 import NIOCore
-import NIOPosix
 import SwiftProtobuf
 import Synchronization
 import TestKit
 
 /// Writes numbered keys through a cluster's Service and remembers which were acknowledged.
 final class ScenarioWriter: Sendable {
-    private let endpoint: String
+    private let namespace: ScenarioNamespace
+    private let followsSecrets: Bool
+    private let connections = Mutex(0)
     private let acknowledged = Mutex<[String]>([])
 
-    init(endpoint: String) {
-        self.endpoint = endpoint
+    /// - Parameter followsSecrets: Connect with the certificate and password that exist by then.
+    init(in namespace: ScenarioNamespace, followsSecrets: Bool) {
+        self.namespace = namespace
+        self.followsSecrets = followsSecrets
     }
 
     var count: Int { acknowledged.withLock { $0.count } }
@@ -25,7 +28,7 @@ final class ScenarioWriter: Sendable {
 
     /// Writes about 20 keys per second until the task is canceled.
     func run() async {
-        var client = connect()
+        var client = await connect()
         var number = 0
         while !Task.isCancelled {
             number += 1
@@ -39,7 +42,7 @@ final class ScenarioWriter: Sendable {
             } catch {
                 // A connection to a dead node stays open, so let the Service choose again.
                 discard(client)
-                client = connect()
+                client = await connect()
             }
             try? await Task.sleep(for: .milliseconds(50))
         }
@@ -56,7 +59,7 @@ final class ScenarioWriter: Sendable {
         request.rangeEnd = Data([0])
         var found: Set<String> = []
         try await eventually("the keys can be read", within: .seconds(60)) {
-            let client = connect()
+            let client = await connect()
             defer { discard(client) }
             guard let response = try? await client.range(request) else { return false }
             for pair in response.kvs where pair.value == pair.key {
@@ -70,8 +73,16 @@ final class ScenarioWriter: Sendable {
         }
     }
 
-    private func connect() -> EtcdClient {
-        EtcdClient(endpoint: endpoint, group: MultiThreadedEventLoopGroup.singleton)
+    private func connect() async -> EtcdClient {
+        let number = connections.withLock { count -> Int in
+            count += 1
+            return count
+        }
+        // While TLS is being turned on, some members accept only plaintext.
+        guard followsSecrets, number % 3 != 0,
+            let secrets = try? await ScenarioSecrets(in: namespace)
+        else { return ScenarioSecrets().client(in: namespace) }
+        return secrets.client(in: namespace)
     }
 
     /// Closes in the background, because the other end may never respond.

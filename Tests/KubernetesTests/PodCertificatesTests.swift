@@ -1,0 +1,191 @@
+import Agent
+import ClusterAPI
+import Controller
+import Credentials
+import KubernetesAPI
+import KubernetesRuntime
+import MemberClient
+import PKI
+import Planning
+import Storage
+import StorageDoubles
+import Synchronization
+import TLS
+import Testing
+
+@Suite struct PodCertificatesTests {
+    private static let files = "/volume/clusters/default/orders/pki/members/orders-0"
+    private static let host = "orders-0.orders-peers.default.svc"
+
+    private func file(_ name: String, _ bench: SecurityBench) throws -> String {
+        String(decoding: try bench.pod.disk.read("\(Self.files)/\(name)"), as: UTF8.self)
+    }
+
+    @Test func `a plaintext cluster requests only the agents' Secret`() async throws {
+        var bench = try await SecurityBench()
+        bench.record.accepted.spec.tls.mode = .disabled
+        let observed = try await bench.reconcile()
+        #expect(observed == nil)
+        #expect(Set(bench.secretRequests) == ["secrets/orders-agent"])
+        let port: Object? = bench.server.object("services/orders")["spec", "ports"].items.first
+        #expect(port?.fields.keys.sorted() == ["name", "port"])
+    }
+
+    @Test func `members, applications and the operator get matching certificates`() async throws {
+        let bench = try await SecurityBench()
+        let observed = try #require(try await bench.reconcile())
+        #expect(observed.problem == nil)
+        #expect(bench.secret("orders-pki")["metadata", "ownerReferences"].isNull)
+        let keys: [String] = bench.secret("orders-client")["data"].fields.keys.sorted()
+        #expect(keys == ["ca.crt", "tls.crt", "tls.key"])
+
+        let served = try file("server.pem", bench)
+        let trusted = try #require(bench.value("ca.crt", of: "orders-client"))
+        let now = SecurityBench.now.seconds
+        try Certificate.verify(chain: served, trusting: trusted, usage: .server, at: now)
+        let certificate = try Certificate(pem: served)
+        #expect(certificate.covers(host: Self.host))
+        #expect(certificate.covers(host: "orders.default.svc"))
+        let settings: TLSSettings? = try bench.runtime.access.tls?()
+        #expect(settings?.trustedCAs == PEMSource.text(trusted))
+
+        let requests = bench.secretRequests
+        try await bench.reconcile()
+        #expect(bench.secretRequests == requests)
+    }
+
+    @Test func `a member starts with its files, also without the operator`() async throws {
+        var bench = try await SecurityBench()
+        try await bench.launchWithTLS()
+        bench.record.members[0].launched = false
+        try await bench.runtime.stamp("orders-0", in: bench.record)
+        _ = try await bench.runtime.start(
+            bench.record.members[0],
+            binary: "a",
+            arguments: ["--name=orders-0"],
+            as: .new
+        )
+        try bench.pod.disk.createDirectory(AgentFixture.memberPath + "/data/member/wal")
+        try bench.pod.disk.replace(AgentFixture.memberPath + "/data/member/wal/0.wal", with: [])
+        let restarted = try AgentFixture(on: bench.pod.disk)
+        #expect(try await restarted.restarts(after: 30))
+        let arguments: [String] = restarted.container.starts.last ?? []
+        #expect(arguments.contains("--cert-file=\(Self.files)/server.pem"))
+
+        try await bench.reconcile()
+        let port: Object? = bench.server.object("services/orders")["spec", "ports"].items.first
+        #expect(port?["appProtocol"].stringValue == "https")
+    }
+
+    @Test func `lost files are delivered again, and removed when TLS is off`() async throws {
+        var bench = try await SecurityBench()
+        try await bench.reconcile()
+        let before = try file("peer.pem", bench)
+        try bench.pod.disk.removeAll(Self.files + "/peer.pem")
+        try await bench.reconcile()
+        #expect(try file("peer.pem", bench) == before)
+        bench.record.accepted.spec.tls.mode = .disabled
+        try await bench.reconcile()
+        #expect(try bench.pod.disk.list(Self.files).isEmpty)
+    }
+
+    @Test func `a deleted Secret is restored, or else reported without new CAs`() async throws {
+        var bench = try await SecurityBench()
+        try await bench.launchWithTLS()
+        let data = bench.secret("orders-pki")["data"]
+        let served = try file("server.pem", bench)
+        bench.put(nil, as: "orders-pki")
+        bench.server.advance(60)
+        try await bench.reconcile()
+        #expect(bench.secret("orders-pki")["data"] == data)
+
+        bench.put(nil, as: "orders-pki")
+        let next = try await SecurityBench(after: bench)
+        let problem: String = try await next.reconcile()?.problem ?? ""
+        #expect(problem.contains("Secret orders-pki, which holds the CAs in use, does not exist"))
+        #expect(next.secret("orders-pki").isNull)
+        #expect(try file("server.pem", next) == served)
+    }
+
+    @Test(arguments: ["orders-pki", "orders-client"])
+    func `a user's Secret of the same name is reported and left alone`(name: String) async throws {
+        let bench = try await SecurityBench()
+        bench.putSecret(name, ["tls.key": "theirs"])
+        let before = bench.secret(name)
+        let problem: String = try await bench.reconcile()?.problem ?? ""
+        #expect(problem.contains("Secret \(name) exists but lacks the label"))
+        #expect(bench.secret(name) == before)
+    }
+
+    @Test func `a write that lost to another is decided again`() async throws {
+        var bench = try await SecurityBench()
+        try await bench.launchWithTLS()
+        var changed = bench.secret("orders-pki")
+        changed["metadata", "resourceVersion"] = "another"
+        bench.put(changed, as: "orders-pki")
+        bench.record.accepted.spec.tls.rotateCA = "1"
+        let refused = try await bench.reconcile()
+        #expect(refused?.problem != nil)
+        #expect(bench.secret("orders-pki") == changed)
+        let retried = try await bench.reconcile()
+        #expect(retried?.rotation?.contains("stage 1") == true)
+        let trusted = try #require(bench.value("ca.crt", of: "orders-client"))
+        #expect(try Certificate.all(in: trusted).count == 2)
+    }
+
+    @Test func `provided Secrets are followed, and a bad one changes nothing`() async throws {
+        var bench = try await SecurityBench()
+        let now = SecurityBench.now.seconds
+        let authority = try CertificateAuthority.create(name: "own", now: now)
+        func secret(_ usages: [CertificateAuthority.Usage]) throws -> [String: String] {
+            let hosts = ["*.orders-peers.default.svc"]
+            let leaf = try authority.issue(name: "own", hosts: hosts, usages: usages, now: now)
+            return [
+                "tls.crt": leaf.certificate, "tls.key": leaf.key, "ca.crt": authority.certificate,
+            ]
+        }
+        var tls = ClusterSpec.TLS()
+        tls.mode = .provided
+        tls.provided.server.secretName = "own"
+        tls.provided.peer.secretName = "own"
+        tls.provided.operator.secretName = "own"
+        bench.record.accepted.spec.tls = tls
+        let missing = try #require(try await bench.reconcile())
+        #expect(missing.trustHash == nil)
+        #expect(missing.problem?.contains("Secret own does not exist") == true)
+
+        bench.putSecret("own", try secret([.server, .client]))
+        bench.server.advance(5)
+        try await bench.reconcile()
+        let first = try file("server.pem", bench)
+        #expect(bench.secret("orders-client")["data"].fields.keys.sorted() == ["ca.crt"])
+
+        bench.putSecret("own", try secret([.server]))
+        bench.server.advance(60)
+        let problem: String = try await bench.reconcile()?.problem ?? ""
+        #expect(problem.hasPrefix("spec.tls.provided.server: tls.crt lacks the key usage"))
+        #expect(try file("server.pem", bench) == first)
+
+        bench.putSecret("own", try secret([.server, .client]))
+        bench.server.advance(60)
+        try await bench.reconcile()
+        #expect(try file("server.pem", bench) != first)
+    }
+
+    @Test func `an old agent blocks TLS only if its Pod would not be recreated`() async throws {
+        let upgraded = try await SecurityBench(image: "b", hasOldAgent: true)
+        let waiting = try #require(try await upgraded.reconcile())
+        #expect(waiting.trustHash != nil)
+        #expect(waiting.problem == nil)
+        let sameTag = try await SecurityBench(hasOldAgent: true)
+        let blocked = try #require(try await sameTag.reconcile())
+        #expect(blocked.trustHash == nil)
+        #expect(blocked.problem?.contains("a new tag") == true)
+    }
+
+    @Test func `an agent writes certificates only to their directory`() async throws {
+        let pod = try AgentFixture()
+        let files = [CertificateFile(name: "../record.json", content: "x")]
+        #expect(await pod.failure(.replaceCertificates(files: files), 1) == .refused)
+    }
+}

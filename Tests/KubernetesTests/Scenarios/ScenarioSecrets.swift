@@ -1,0 +1,55 @@
+import EtcdClient
+import Foundation
+import KubernetesAPI
+import NIOPosix
+import TLS
+
+/// What an application that mounts the cluster's client and root Secrets sees at one moment.
+struct ScenarioSecrets: Sendable {
+    /// Nil until the client Secret exists.
+    var tls: TLSSettings?
+    var authorities: String?
+    var root: EtcdUser?
+
+    init() {}
+
+    init(in namespace: ScenarioNamespace) async throws {
+        let output = try await namespace.kubectl(
+            "get",
+            "secrets",
+            "--selector=\(ScenarioCluster.selector)",
+            "--output=json"
+        )
+        let secrets: [Object] = try Object(json: Array(output.utf8))["items"].items
+        func value(_ key: String, of suffix: String) -> String? {
+            let secret: Object? = secrets.first { $0.name == "quickstart-\(suffix)" }
+            guard let text = secret?["data", key].stringValue, let data = Data(base64Encoded: text)
+            else { return nil }
+            return String(decoding: data, as: UTF8.self)
+        }
+        if let password = value("password", of: "root") {
+            root = EtcdUser(name: "root", password: password)
+        }
+        guard let trusted = value("ca.crt", of: "client"),
+            let certificate = value("tls.crt", of: "client"),
+            let key = value("tls.key", of: "client")
+        else { return }
+        var settings = TLSSettings()
+        settings.trustedCAs = .text(trusted)
+        settings.certificate = .text(certificate)
+        settings.key = .text(key)
+        tls = settings
+        authorities = trusted
+    }
+
+    /// A client of the cluster's Service, with TLS if there are certificates.
+    func client(in namespace: ScenarioNamespace) -> EtcdClient {
+        let scheme = tls == nil ? "http" : "https"
+        return EtcdClient(
+            endpoint: "\(scheme)://quickstart.\(namespace.name).svc:2379",
+            group: MultiThreadedEventLoopGroup.singleton,
+            user: { root },
+            tls: { tls }
+        )
+    }
+}
