@@ -117,6 +117,9 @@ extension Member {
         )
         if !outcome.changes.isEmpty { output.changes.append(outcome.changes) }
         if case .success = outcome.result { leases.applied(request) }
+        if case .success(.auth) = outcome.result {
+            tokens.applied(request, index: entry.index.rawValue)
+        }
         // The write stands, since others may have room for it; its client learns that there is
         // none left here.
         if case .success = outcome.result, !fitsQuota {

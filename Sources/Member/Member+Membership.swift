@@ -200,6 +200,8 @@ extension Member {
             return keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
         }
         write(membership.writesForAttributes(), at: entry)
+        // Every member publishes its attributes when it starts, so before it sends any snapshot.
+        keyspace.recordAuthRevision()
         output.membershipChanged = true
     }
 

@@ -43,6 +43,7 @@ package final class Member {
     var waiters = Waiters()
     var proposals = ProposalQueue()
     var reads = ReadRounds()
+    var tokens: SimpleTokens
     /// Something has come up that going round once more can act on: a request, a new leader, a
     /// change of the group.
     var hasNewWork = false
@@ -96,6 +97,8 @@ package final class Member {
         self.keyspace = keyspace
         self.backend = backend
         quota = Quota(configured: configuration.quotaBackendBytes)
+        let tokenMilliseconds = configuration.simpleTokenSeconds * 1_000
+        tokens = SimpleTokens(ttl: configuration.ticks(milliseconds: tokenMilliseconds))
         keyspace.compactionBatchLimit = configuration.compactionBatchLimit
         keyspace.hashesCompactions = configuration.hashesCompactions
         autoCompaction = configuration.autoCompaction.map { policy in
@@ -163,6 +166,7 @@ extension Member {
         repeatReadRound()
         compactByItself()
         leases.tick(missed: missed)
+        tokens.advance(by: 1 + missed)
         commitWaited = true
     }
 

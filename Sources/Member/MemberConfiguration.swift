@@ -51,6 +51,8 @@ package struct MemberConfiguration: Sendable {
     package var leaseCheckpointSeconds: Int64 = 300
     /// Whether such notes outlive the process also below cluster version 3.6.
     package var leaseCheckpointPersist = false
+    /// A simple token expires after it has been unused for this long.
+    package var simpleTokenSeconds = 300
 
     /// How much unfinished work is taken before clients are told `too many requests`.
     package var limits = Limits()

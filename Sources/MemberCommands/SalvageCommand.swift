@@ -66,6 +66,7 @@ enum SalvageCommand {
         _ directory: DataDirectory,
         _ call: Command.Call
     ) throws(Fatal) -> Salvage {
+        let predatesAuth = try directory.predatesAuth()
         do throws(StartError) {
             // Twice what is there, whatever quota the member had: the log may hold as much again.
             let rows = directory.member + "/store/data.mdb"
@@ -84,6 +85,7 @@ enum SalvageCommand {
                 store,
                 on: call.disk,
                 log: directory.log,
+                predatesAuth: predatesAuth,
                 logger: Logger(label: "etcd-member") { _ in
                     LineLogHandler(level: .warning, asJSON: false)
                 }

@@ -8,6 +8,7 @@
 
 #include "CTLSCertificates.h"
 #include "CTLSSessions.h"
+#include "CTLSSigner.h"
 
 /// Why the last call on this thread failed. Valid until the thread's next call.
 const char *_Nonnull ctls_error(void);

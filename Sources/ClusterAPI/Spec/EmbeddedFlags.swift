@@ -8,8 +8,7 @@ package enum EmbeddedFlags {
     }()
 
     private static let plain: [String] = [
-        "auth-token-ttl", "backend-batch-interval", "backend-batch-limit",
-        "backend-bbolt-freelist-type", "bcrypt-cost", "debug",
+        "backend-batch-interval", "backend-batch-limit", "backend-bbolt-freelist-type", "debug",
         "experimental-backend-bbolt-freelist-type", "experimental-enable-v2v3",
         "experimental-set-member-localaddr", "experimental-txn-mode-write-with-shared-buffer",
         "local-address", "log-package-levels", "logger",

@@ -1,5 +1,6 @@
 package import EtcdProto
 internal import FoundationEssentials
+internal import SwiftProtobuf
 
 /// The result of an auth command.
 package enum AuthResponse: Hashable, Sendable {

@@ -1,12 +1,15 @@
 /// What clients ask for.
 extension WatchHub {
     /// Begins a watch; the reply says so, or why not.
-    package func create(_ request: Watch, on id: WatchStreamID) {
+    ///
+    /// - Parameter denial: Why the client may not read these keys; nil if it may.
+    package func create(_ request: Watch, on id: WatchStreamID, denial: String? = nil) {
         guard let stream = streams[id] else { return }
         func refuse(_ reason: String) {
             reply(stream, WatchReply.noWatch, revision: revision, .refused(reason))
         }
         guard request.startRevision >= 0 else { return refuse(EtcdError.compacted.message) }
+        if let denial { return refuse(denial) }
         guard !request.range.isEmpty else { return refuse("mvcc: watcher range is empty") }
         guard let watch = stream.freeID(request.id) else {
             return refuse("mvcc: duplicate watch ID provided on the WatchStream")

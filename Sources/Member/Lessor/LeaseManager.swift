@@ -146,6 +146,10 @@ final class LeaseManager {
     private func proposeRevocation(of id: LeaseID) {
         var request = InternalRaftRequest()
         request.leaseRevoke.id = id.rawValue
+        if member.keyspace.auth.isEnabled {
+            let revision = member.keyspace.auth.revision
+            request.identity = AuthIdentity(name: AuthStore.root, revision: revision)
+        }
         pendingRevocations += 1
         member.propose(request, asLeader: true) { [weak self] result in
             self?.pendingRevocations -= 1

@@ -21,10 +21,14 @@ package struct Salvage {
 
     /// Raises the commit index of the log in `directory` to its end, and applies it. After a crash
     /// it may simply be done again.
+    ///
+    /// - Parameter predatesAuth: A release without authentication wrote the log. If it ignored an
+    ///   enabled flag, it acknowledged writes that a permission check would now reject.
     package init(
         _ store: StoreDirectories,
         on disk: any Disk,
         log directory: String,
+        predatesAuth: Bool = false,
         logger: Logger
     ) throws(StartError) {
         do {
@@ -39,6 +43,7 @@ package struct Salvage {
             first: nil
         )
         log.wal.close()
+        keyspace.ignoresAuth = predatesAuth && keyspace.auth.isEnabled
         self.backend = backend
         self.keyspace = keyspace
         (memberID, clusterID) = (log.memberID, log.clusterID)

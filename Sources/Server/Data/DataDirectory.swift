@@ -150,6 +150,18 @@ package struct DataDirectory: Sendable {
         }
     }
 
+    /// Whether only releases without authentication have run on it. False if it was restored and
+    /// never started.
+    package func predatesAuth() throws(Fatal) -> Bool {
+        guard try isStamped() else { return false }
+        do throws(DiskError) {
+            let bytes = try disk.read(path + "/identity.json", maxSize: 64 << 10)
+            return Identity.predatesAuth(json: String(decoding: bytes, as: UTF8.self))
+        } catch {
+            throw .disk(error)
+        }
+    }
+
     /// Compares the stamp of an earlier start with what the log says, then renews it. The log is
     /// the truth; a stamp without its log, or of other ids, means that files were mixed up.
     package func stamp(_ identity: Identity) throws(Fatal) {
@@ -157,7 +169,8 @@ package struct DataDirectory: Sendable {
         do throws(DiskError) {
             if try disk.status(file) != nil {
                 let bytes = try disk.read(file, maxSize: 64 << 10)
-                let before = Identity(json: String(decoding: bytes, as: UTF8.self))
+                let json = String(decoding: bytes, as: UTF8.self)
+                let before = Identity(json: json)
                 if let before, before.isOther(than: identity) {
                     throw DiskError(
                         .other,
@@ -171,7 +184,7 @@ package struct DataDirectory: Sendable {
                             """
                     )
                 }
-                if before == identity { return }
+                if before == identity, !Identity.predatesAuth(json: json) { return }
             }
             try disk.replace(file, with: Array((identity.json + "\n").utf8))
         } catch {

@@ -1,7 +1,7 @@
 package import EtcdProto
 
 /// Whose data a directory holds: `identity.json`, a readable copy of what the log's metadata says.
-/// Its text: `{"name":"a","member_id":"8e9e05c52164694d","cluster_id":"cdf818194e3a8c32"}`.
+/// Its text: `{"name":"a","member_id":"8e9e05c5","cluster_id":"cdf81819","auth":"supported"}`.
 package struct Identity: Hashable, Sendable {
     package let name: String
     package let memberID: MemberID
@@ -28,7 +28,12 @@ package struct Identity: Hashable, Sendable {
 
     package var json: String {
         "{\"name\":\(JSONText.string(name)),\"member_id\":\"\(memberID)\","
-            + "\"cluster_id\":\"\(clusterID)\"}"
+            + "\"cluster_id\":\"\(clusterID)\",\"auth\":\"supported\"}"
+    }
+
+    /// Whether a release without authentication wrote this text.
+    static func predatesAuth(json: String) -> Bool {
+        JSONText.plainString("auth", in: json) == nil
     }
 
     /// Names may change; ids may not.

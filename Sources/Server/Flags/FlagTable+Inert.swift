@@ -8,8 +8,6 @@ extension FlagTable {
             ("backend-bbolt-freelist-type", .text, "map"),
             ("backend-batch-interval", .duration, "0s"),
             ("backend-batch-limit", .signed, "0"),
-            ("auth-token-ttl", .unsigned, "300"),
-            ("bcrypt-cost", .unsigned, "10"),
             // etcd's gateway dials its own client port with these; ours calls in process.
             ("client-cert-file", .text, ""),
             ("client-key-file", .text, ""),

@@ -3,7 +3,6 @@ extension FlagTable {
     static let missing: [Flag] =
         tls + discovery
         + [
-            refused("auth-token", .text, "simple", "authentication is not implemented yet"),
             refused("enable-v2", .boolean, "false", "the v2 API is not implemented"),
             refused("enable-pprof", .boolean, "false", "there is no Go runtime to profile"),
             refused("proxy", .text, "off", "the v2 proxy is not implemented"),

@@ -3,7 +3,7 @@ import EditDistance
 /// Every flag of etcd 3.4 to 3.6, and our own, with what it does here.
 package enum FlagTable {
     package static let all: [Flag] =
-        member + ports + limits + clustering + history + features + observing + clientHTTP
+        member + ports + limits + clustering + history + features + auth + observing + clientHTTP
         + files + missing + inert
 
     /// Finds a flag by its exact name.

@@ -53,6 +53,7 @@ package struct Settings: Sendable {
     var hasExtensiveMetrics: Bool
     package var leaseCheckpoint: Bool
     package var leaseCheckpointPersist: Bool
+    var auth: AuthSettings
 
     package var logLevel: Logger.Level
     package var logOutputs: [LogOutput]
@@ -125,6 +126,7 @@ extension Settings {
 
         leaseCheckpoint = gates.isOn("LeaseCheckpoint")
         leaseCheckpointPersist = gates.isOn("LeaseCheckpointPersist")
+        auth = try AuthSettings(flags, workingDirectory: workingDirectory)
 
         logLevel = try LineLogHandler.level(named: flags.value("log-level"))
         logOutputs = try LogOutput.list(flags, workingDirectory: workingDirectory)
@@ -145,6 +147,7 @@ extension Settings {
             watchProgressNanoseconds = Self.leastWatchProgress
             warnings.append("--watch-progress-notify-interval raised to the minimum of 100ms")
         }
+        warnings += auth.warnings
         try check(flags)
     }
 

@@ -12,12 +12,14 @@ final class PeerEndpoints {
     private let announced: AnnouncedVersion
     private let questions: PeerQuestions
     private let leases: LeaseEndpoints
+    private let authSupport: PeerAuthSupport
 
-    init(loop: MemberLoop, announced: AnnouncedVersion) {
+    init(loop: MemberLoop, announced: AnnouncedVersion, auth: Authenticator) {
         self.loop = loop
         leases = LeaseEndpoints(loop: loop)
         self.announced = announced
-        questions = PeerQuestions(loop: loop)
+        questions = PeerQuestions(loop: loop, auth: auth)
+        authSupport = auth.peerSupport
     }
 
     /// A message by post: what a stream carries is bounded by the sender, but here anybody sends.
@@ -32,6 +34,7 @@ final class PeerEndpoints {
         var stream: (writer: StreamWriter, peer: MemberID)?
         return HTTPExchange(
             onHead: { head, channel in
+                self.authSupport.note(head)
                 if head.uri.hasPrefix("/raft/stream/") {
                     stream = self.openStream(head, channel)
                     return .takenOver
@@ -184,6 +187,7 @@ final class PeerEndpoints {
                 let text = "another snapshot is being received"
                 return .answer(.error(.internalServerError, text, headers))
             }
+            receiver.senderEnforcesAuth = PeerAuthSupport.isAnnounced(in: head.headers)
             return .stream(to: receiver)
         } catch {
             return .answer(.error(.internalServerError, "\(error)", headers))

@@ -30,6 +30,7 @@ package struct PeerIdentity: Sendable {
             "X-Min-Cluster-Version": AnnouncedVersion.minimumCluster.description,
             "X-Etcd-Cluster-ID": clusterID.description,
             "X-PeerURLs": peerURLs.joined(separator: ","),
+            PeerAuthSupport.header: "supported",
         ]
         if let peer { headers.add(name: "X-Raft-To", value: peer.description) }
         return headers

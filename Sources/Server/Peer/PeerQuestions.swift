@@ -10,9 +10,11 @@ import Raft
 /// checksums, promotions of learners at the leader, whether a downgrade is under way.
 final class PeerQuestions {
     private let loop: MemberLoop
+    private let auth: Authenticator
 
-    init(loop: MemberLoop) {
+    init(loop: MemberLoop, auth: Authenticator) {
         self.loop = loop
+        self.auth = auth
     }
 
     typealias Reply = (HTTPAnswer) -> Void
@@ -43,7 +45,9 @@ final class PeerQuestions {
         } else if path == Self.downgradePath {
             downgrade(reply)
         } else {
-            promote(path.dropFirst(Self.promotePrefix.count), reply)
+            requireRoot(head, reply) {
+                self.promote(path.dropFirst(Self.promotePrefix.count), reply)
+            }
         }
         loop.noteRequest()
     }
@@ -103,6 +107,25 @@ final class PeerQuestions {
         }
     }
 
+    /// The forwarding member passes its client's token along.
+    private func requireRoot(
+        _ head: HTTPRequestHead,
+        _ reply: @escaping Reply,
+        _ body: @escaping () -> Void
+    ) {
+        let token = head.headers.first(name: "Authorization")
+        auth.awaitToken(token) { failure in
+            do throws(EtcdError) {
+                if let failure { throw failure }
+                try self.loop.member.keyspace.auth.checkRoot(self.auth.identify(token: token))
+            } catch {
+                return reply(Self.failure(error, self.clusterHeader))
+            }
+            body()
+            self.loop.wake()
+        }
+    }
+
     /// etcd's status codes and texts, which say to the asking member which error it was.
     private func promote(_ text: Substring, _ reply: @escaping Reply) {
         guard let number = UInt64(text) else {
@@ -147,7 +170,7 @@ final class PeerQuestions {
 
 extension EtcdError {
     /// Below the client API etcd's errors begin with their package.
-    fileprivate var messageWithoutPrefix: String {
+    var messageWithoutPrefix: String {
         let prefix = "etcdserver: "
         return message.hasPrefix(prefix) ? String(message.dropFirst(prefix.count)) : message
     }

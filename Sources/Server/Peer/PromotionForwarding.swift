@@ -9,11 +9,19 @@ import NIOHTTP1
 final class PromotionForwarding {
     private let loop: MemberLoop
     private let id: MemberID
+    /// The client's, for the leader to check.
+    private let token: String?
     private let reply: Member.MembersReply
     private let deadline: NIODeadline
 
-    init(_ id: MemberID, _ loop: MemberLoop, _ reply: @escaping Member.MembersReply) {
+    init(
+        _ id: MemberID,
+        token: String?,
+        _ loop: MemberLoop,
+        _ reply: @escaping Member.MembersReply
+    ) {
         self.id = id
+        self.token = token
         self.loop = loop
         self.reply = reply
         let configuration = loop.member.configuration
@@ -35,10 +43,12 @@ final class PromotionForwarding {
         guard let link = loop.transport.link(to: loop.member.leader),
             let place = link.addresses.current
         else { return askLater() }
+        var headers = loop.transport.identity.headers()
+        if let token { headers.add(name: "Authorization", value: token) }
         let request = PeerRequest(
             path: PeerQuestions.promotePrefix + "\(id.rawValue)",
             method: .POST,
-            headers: loop.transport.identity.headers(),
+            headers: headers,
             timeout: left
         )
         loop.transport.client.ask(request, at: place) { result in

@@ -25,6 +25,7 @@ final class SnapshotReceiver {
     private var isReleased = false
     /// Asks for more of the body, when what came before is written.
     var onReadable: (() -> Void)?
+    var senderEnforcesAuth = false
 
     private static let maxMessageBytes = 64 << 20
     /// So much of the file waits in memory to be written.
@@ -135,8 +136,12 @@ final class SnapshotReceiver {
             fail(.badRequest, "request body ends before the snapshot data")
             return answer()
         }
-        let (file, store) = (file, loop.replica.store)
-        work({ try store.prepare(file, as: expected) }) { isLoaded in
+        let (file, store, isEnforced) = (file, loop.replica.store, senderEnforcesAuth)
+        let prepare: @Sendable () throws -> Void = {
+            if !isEnforced { try IgnoredAuth.check(snapshot: file) }
+            try store.prepare(file, as: expected)
+        }
+        work(prepare) { isLoaded in
             if !isLoaded || self.loop.install(message) { return answer() }
             // It came too late to be of use.
             self.work({ try store.discard() }) { _ in answer() }

@@ -16,19 +16,21 @@ final class ClusterService {
     func method(_ name: Substring) -> GRPCMethod? {
         switch name {
         case "MemberList": calls.unary(list)
-        case "MemberAdd": calls.unary(add)
-        case "MemberRemove": calls.unary(remove)
-        case "MemberUpdate": calls.unary(update)
-        case "MemberPromote": calls.unary(promote)
+        case "MemberAdd": calls.unary(requiring: .root, add)
+        case "MemberRemove": calls.unary(requiring: .root, remove)
+        case "MemberUpdate": calls.unary(requiring: .root, update)
+        case "MemberPromote": calls.unary(requiring: .root, promote)
         default: nil
         }
     }
 
     private func list(
         _ request: MemberListRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<MemberListResponse>
     ) {
         func answer() {
+            if let error = calls.auth.denial(of: call, .login) { return reply(.failure(error)) }
             var response = MemberListResponse()
             response.header = calls.bareHeader
             response.members = member.membership.members.map(ClusterMember.init)
@@ -98,9 +100,13 @@ final class ClusterService {
 
     private func promote(
         _ request: MemberPromoteRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<MemberPromoteResponse>
     ) {
-        let forwarding = PromotionForwarding(MemberID(rawValue: request.id), calls.loop) { result in
+        let id = MemberID(rawValue: request.id)
+        // Only a token that was just validated is safe to put into an HTTP header.
+        let token = calls.auth.isEnabled ? call.authToken : nil
+        let forwarding = PromotionForwarding(id, token: token, calls.loop) { result in
             reply(
                 result.map { members in
                     var response = MemberPromoteResponse()

@@ -7,11 +7,12 @@ final class EtcdRouter: GRPCRouter {
     private let watch: WatchService
     private let cluster: ClusterService
     private let maintenance: MaintenanceService
+    private let auth: AuthService
     private let lease: LeaseService
 
     private static let services = [
         "etcdserverpb.KV", "etcdserverpb.Watch", "etcdserverpb.Cluster", "etcdserverpb.Maintenance",
-        "etcdserverpb.Lease",
+        "etcdserverpb.Lease", "etcdserverpb.Auth",
     ]
 
     init(
@@ -19,12 +20,14 @@ final class EtcdRouter: GRPCRouter {
         watch: WatchService,
         cluster: ClusterService,
         maintenance: MaintenanceService,
+        auth: AuthService,
         lease: LeaseService
     ) {
         self.kv = kv
         self.watch = watch
         self.cluster = cluster
         self.maintenance = maintenance
+        self.auth = auth
         self.lease = lease
     }
 
@@ -36,6 +39,7 @@ final class EtcdRouter: GRPCRouter {
         case "etcdserverpb.Watch": watch.method(parts[2])
         case "etcdserverpb.Cluster": cluster.method(parts[2])
         case "etcdserverpb.Maintenance": maintenance.method(parts[2])
+        case "etcdserverpb.Auth": auth.method(parts[2])
         case "etcdserverpb.Lease": lease.method(parts[2])
         default: nil
         }

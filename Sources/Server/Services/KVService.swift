@@ -21,36 +21,43 @@ final class KVService {
         case "Put": calls.unary(put)
         case "DeleteRange": calls.unary(deleteRange)
         case "Txn": calls.unary(txn)
-        case "Compact": calls.unary(compact)
+        case "Compact": calls.unary(requiring: .root, compact)
         default: nil
         }
     }
 
     private func range(
         _ request: RangeRequest,
-        _ isWanted: @escaping () -> Bool,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<RangeResponse>
     ) {
         guard passes({ () throws(EtcdError) in try self.member.keyspace.check(request) }, reply)
         else { return }
         if !request.rangeEnd.isEmpty {
             return behindBarrier(isNeeded: !request.serializable, reply) {
-                RangeReading(request, self.calls, isWanted, reply).begin()
+                RangeReading(request, self.calls, call, reply).begin()
             }
         }
         barrier(isNeeded: !request.serializable, reply) { () throws(EtcdError) in
+            let reader = try self.calls.auth.reader(of: call)
+            try self.member.keyspace.authorize(request, by: reader)
+            try self.member.keyspace.auth.checkUnchanged(since: reader)
             var response = try self.member.keyspace.range(request)
             response.header = self.calls.header(revision: response.header.revision)
             return response
         }
     }
 
-    private func put(_ request: PutRequest, _ reply: @escaping ServiceCalls.Reply<PutResponse>) {
+    private func put(
+        _ request: PutRequest,
+        _ call: ServerCall,
+        _ reply: @escaping ServiceCalls.Reply<PutResponse>
+    ) {
         guard passes({ () throws(EtcdError) in try self.member.keyspace.check(request) }, reply)
         else { return }
         var command = InternalRaftRequest()
         command.put = request
-        calls.propose(command, reply) { response in
+        calls.propose(command, for: call, reply) { response in
             guard case .put(var put) = response else { return nil }
             put.header = self.calls.header(revision: put.header.revision)
             return put
@@ -59,20 +66,25 @@ final class KVService {
 
     private func deleteRange(
         _ request: DeleteRangeRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<DeleteRangeResponse>
     ) {
         guard passes({ () throws(EtcdError) in try self.member.keyspace.check(request) }, reply)
         else { return }
         var command = InternalRaftRequest()
         command.deleteRange = request
-        calls.propose(command, reply) { response in
+        calls.propose(command, for: call, reply) { response in
             guard case .deleteRange(var deletion) = response else { return nil }
             deletion.header = self.calls.header(revision: deletion.header.revision)
             return deletion
         }
     }
 
-    private func txn(_ request: TxnRequest, _ reply: @escaping ServiceCalls.Reply<TxnResponse>) {
+    private func txn(
+        _ request: TxnRequest,
+        _ call: ServerCall,
+        _ reply: @escaping ServiceCalls.Reply<TxnResponse>
+    ) {
         let limit = maxOperations
         guard
             passes(
@@ -82,6 +94,9 @@ final class KVService {
         else { return }
         if request.isReadOnly {
             return barrier(isNeeded: !request.isSerializable, reply) { () throws(EtcdError) in
+                let reader = try self.calls.auth.reader(of: call)
+                try self.member.keyspace.authorize(request, by: reader)
+                try self.member.keyspace.auth.checkUnchanged(since: reader)
                 var response = try self.member.keyspace.read(request)
                 response.header = self.calls.header(revision: response.header.revision)
                 return response
@@ -89,7 +104,7 @@ final class KVService {
         }
         var command = InternalRaftRequest()
         command.txn = request
-        calls.propose(command, reply) { response in
+        calls.propose(command, for: call, reply) { response in
             guard case .txn(var txn) = response else { return nil }
             txn.header = self.calls.header(revision: txn.header.revision)
             return txn
@@ -98,6 +113,7 @@ final class KVService {
 
     private func compact(
         _ request: CompactionRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<CompactionResponse>
     ) {
         var command = InternalRaftRequest()
@@ -106,7 +122,7 @@ final class KVService {
             guard request.physical, case .success = result else { return reply(result) }
             self.calls.loop.awaitCompaction(request.revision) { reply(result) }
         }
-        calls.propose(command, answer) { response in
+        calls.propose(command, for: call, answer) { response in
             guard case .compaction(var compaction) = response else { return nil }
             compaction.header = self.calls.header(revision: compaction.header.revision)
             return compaction

@@ -23,22 +23,23 @@ final class LeaseService {
 
     func method(_ name: Substring) -> GRPCMethod? {
         switch name {
-        case "LeaseGrant": calls.unary(grant)
-        case "LeaseRevoke": calls.unary(revoke)
+        case "LeaseGrant": calls.unary(requiring: .login, grant)
+        case "LeaseRevoke": calls.unary(requiring: .login, revoke)
         case "LeaseKeepAlive": calls.streaming(keepAlive)
-        case "LeaseTimeToLive": calls.unary(timeToLive)
-        case "LeaseLeases": calls.unary(leases)
+        case "LeaseTimeToLive": calls.unary(requiring: .login, timeToLive)
+        case "LeaseLeases": calls.unary(requiring: .login, leases)
         default: nil
         }
     }
 
     private func grant(
         _ request: LeaseGrantRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<LeaseGrantResponse>
     ) {
         var command = InternalRaftRequest()
         command.leaseGrant = request
-        calls.propose(command, reply) { response in
+        calls.propose(command, for: call, reply) { response in
             guard case .leaseGrant(var grant) = response else { return nil }
             grant.header = self.calls.header(revision: grant.header.revision)
             return grant
@@ -47,11 +48,12 @@ final class LeaseService {
 
     private func revoke(
         _ request: LeaseRevokeRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<LeaseRevokeResponse>
     ) {
         var command = InternalRaftRequest()
         command.leaseRevoke = request
-        calls.propose(command, reply) { response in
+        calls.propose(command, for: call, reply) { response in
             guard case .leaseRevoke(var revocation) = response else { return nil }
             revocation.header = self.calls.header(revision: revocation.header.revision)
             return revocation
@@ -60,10 +62,20 @@ final class LeaseService {
 
     private func timeToLive(
         _ request: LeaseTimeToLiveRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<LeaseTimeToLiveResponse>
     ) {
-        let question = LeaseQuestion.timeToLive(of: LeaseID(request.id), keys: request.keys)
+        let id = LeaseID(request.id)
+        if request.keys, let error = denial(.read, keysOf: [id], call) {
+            return reply(.failure(error))
+        }
+        let authRevision = member.keyspace.auth.revision
+        let question = LeaseQuestion.timeToLive(of: id, keys: request.keys)
         asker.ask(question, isWanted: { true }) { result in
+            let auth = self.member.keyspace.auth
+            if request.keys, auth.isEnabled, auth.revision != authRevision {
+                return reply(.failure(.authOldRevision))
+            }
             reply(
                 result.map { answer in
                     var response = answer ?? LeaseTimeToLiveResponse()
@@ -80,16 +92,35 @@ final class LeaseService {
 
     private func leases(
         _ request: LeaseLeasesRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<LeaseLeasesResponse>
     ) {
+        let ids = member.leaseIDs
+        if let error = denial(.read, keysOf: ids, call) { return reply(.failure(error)) }
         var response = LeaseLeasesResponse()
         response.header = calls.header()
-        response.leases = member.leaseIDs.map { id in
+        response.leases = ids.map { id in
             var status = LeaseStatus()
             status.id = id.rawValue
             return status
         }
         reply(.success(response))
+    }
+
+    /// Why the caller lacks this access to some key of the leases; nil if it has it for all.
+    private func denial(
+        _ access: AuthStore.Access,
+        keysOf ids: [LeaseID],
+        _ call: ServerCall
+    ) -> EtcdError? {
+        guard calls.auth.isEnabled else { return nil }
+        do throws(EtcdError) {
+            let identity = try calls.auth.login(of: call)
+            for id in ids { try member.keyspace.authorize(access, keysOf: id, by: identity) }
+            return nil
+        } catch {
+            return error
+        }
     }
 
     // MARK: Keeping alive
@@ -112,6 +143,9 @@ final class LeaseService {
     }
 
     private func renew(_ request: LeaseKeepAliveRequest, _ stream: ServerStream) {
+        if let error = denial(.write, keysOf: [LeaseID(request.id)], stream) {
+            return stream.finish(ServiceCalls.status(error))
+        }
         var response = LeaseKeepAliveResponse()
         response.id = request.id
         // Of the time before the renewal: a client that sees it succeed at a revision may rely on

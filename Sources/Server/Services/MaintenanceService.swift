@@ -18,14 +18,14 @@ final class MaintenanceService {
 
     func method(_ name: Substring) -> GRPCMethod? {
         switch name {
-        case "Status": calls.unary(servedByLearners: { _ in true }, status)
+        case "Status": calls.unary(requiring: .root, servedByLearners: { _ in true }, status)
         case "Alarm": calls.unary(alarm)
-        case "Hash": calls.unary(hash)
-        case "HashKV": calls.unary(hashKV)
-        case "Defragment": calls.unary(defragment)
+        case "Hash": calls.unary(requiring: .rootWithInternalErrors, hash)
+        case "HashKV": calls.unary(requiring: .rootWithInternalErrors, hashKV)
+        case "Defragment": calls.unary(requiring: .rootWithInternalErrors, defragment)
         case "Snapshot": .streaming(snapshot)
-        case "MoveLeader": calls.unary(moveLeader)
-        case "Downgrade": calls.unary(downgrade)
+        case "MoveLeader": calls.unary(requiring: .root, moveLeader)
+        case "Downgrade": calls.unary(requiring: .root, downgrade)
         default: nil
         }
     }
@@ -80,8 +80,12 @@ final class MaintenanceService {
     /// Alarms go through the log, asking for them too.
     private func alarm(
         _ request: AlarmRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<AlarmResponse>
     ) {
+        if let error = calls.auth.denial(of: call, request.action == .get ? .login : .root) {
+            return reply(.failure(error))
+        }
         switch (request.action, request.alarm) {
         case (.UNRECOGNIZED, _), (_, .UNRECOGNIZED):
             // In the log it would end every real member, at each start again.
@@ -90,7 +94,7 @@ final class MaintenanceService {
         }
         var command = InternalRaftRequest()
         command.alarm = request
-        calls.propose(command, reply) { response in
+        calls.propose(command, for: call, reply) { response in
             guard case .alarm(var alarm) = response else { return nil }
             alarm.header = self.calls.header()
             return alarm
@@ -152,7 +156,10 @@ final class MaintenanceService {
             guard let stream else { return }
             stream.onMessage = nil
             stream.onEnd = nil
-            SnapshotSending(stream, self.calls.loop).start()
+            self.calls.admit(stream, .rootWithInternalErrors) { denial in
+                if let denial { return stream.finish(ServiceCalls.status(denial)) }
+                SnapshotSending(stream, self.calls.loop).start()
+            }
         }
         stream.onEnd = { [weak stream] in
             let text = "grpc: the request ended before its message"

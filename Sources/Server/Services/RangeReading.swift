@@ -1,4 +1,5 @@
 import EtcdProto
+import GRPC
 import Keyspace
 import Member
 
@@ -7,8 +8,8 @@ import Member
 final class RangeReading {
     private let request: RangeRequest
     private let calls: ServiceCalls
-    /// Clients give up and ask again, and two would take each other's time.
-    private let isWanted: () -> Bool
+    private let call: ServerCall
+    private var reader = AuthIdentity.anonymous
     private let reply: ServiceCalls.Reply<RangeResponse>
     private var walk: RangeWalk?
     private var keyspace: Keyspace
@@ -16,12 +17,12 @@ final class RangeReading {
     init(
         _ request: RangeRequest,
         _ calls: ServiceCalls,
-        _ isWanted: @escaping () -> Bool,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<RangeResponse>
     ) {
         self.request = request
         self.calls = calls
-        self.isWanted = isWanted
+        self.call = call
         self.reply = reply
         keyspace = calls.member.keyspace
     }
@@ -29,6 +30,8 @@ final class RangeReading {
     func begin() {
         do throws(EtcdError) {
             keyspace = calls.member.keyspace
+            reader = try calls.auth.reader(of: call)
+            try keyspace.authorize(request, by: reader)
             walk = try RangeWalk(request, keyspace)
             goOn()
         } catch {
@@ -37,13 +40,15 @@ final class RangeReading {
     }
 
     private func goOn() {
-        guard isWanted() else { return }
+        // A client that gave up asks again, and the two reads would slow each other down.
+        guard !call.isOver else { return }
         // A snapshot has taken the place of the keyspace: it is at least as new.
         guard keyspace === calls.member.keyspace else { return begin() }
         do throws(EtcdError) {
             guard let rows = try walk?.step(keyspace, keys: MemberLoop.keysPerSlice) else {
                 return calls.loop.perform { self.goOn() }
             }
+            try keyspace.auth.checkUnchanged(since: reader)
             var response = rows.response
             response.header = calls.header(revision: response.header.revision)
             reply(.success(response))

@@ -13,10 +13,15 @@ extension ServiceCalls {
             if self.member.isLearner {
                 return stream.finish(self.announcedStatus(.notSupportedForLearner))
             }
-            guard stream.metadata["hasleader"] == "true" else { return body(stream) }
-            if self.member.leader == .none { return stream.finish(Self.status(.noLeader)) }
-            body(stream)
-            self.leaderLoss.watch(stream)
+            let needsLeader = stream.metadata["hasleader"] == "true"
+            if needsLeader, self.member.leader == .none {
+                return stream.finish(Self.status(.noLeader))
+            }
+            self.admit(stream, .nothing) { failure in
+                if let failure { return stream.finish(Self.status(failure)) }
+                body(stream)
+                if needsLeader { self.leaderLoss.watch(stream) }
+            }
         }
     }
 }

@@ -11,12 +11,14 @@ import SwiftProtobuf
 final class ServiceCalls {
     let loop: MemberLoop
     let leaderLoss: LeaderLoss
+    let auth: Authenticator
 
     /// A call's answer, to be given once.
     typealias Reply<Response> = (Result<Response, EtcdError>) -> Void
 
-    init(loop: MemberLoop) {
+    init(loop: MemberLoop, auth: Authenticator) {
         self.loop = loop
+        self.auth = auth
         leaderLoss = LeaderLoss(loop)
     }
 
@@ -24,19 +26,20 @@ final class ServiceCalls {
 
     /// A method. Learners refuse it unless it is one of the few that they serve.
     func unary<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
+        requiring requirement: Authenticator.Requirement = .nothing,
         servedByLearners isServed: @escaping (Request) -> Bool = { _ in false },
         _ body: @escaping (Request, @escaping Reply<Response>) -> Void
     ) -> GRPCMethod {
-        unary(servedByLearners: isServed) { request, _, reply in body(request, reply) }
+        unary(requiring: requirement, servedByLearners: isServed) { request, _, reply in
+            body(request, reply)
+        }
     }
 
-    /// The same for what takes long.
-    ///
-    /// - Parameter body: Can find out whether anybody waits for the answer still.
+    /// The same for a method that needs the call: for its user, or to see whether it was canceled.
     func unary<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
+        requiring requirement: Authenticator.Requirement = .nothing,
         servedByLearners isServed: @escaping (Request) -> Bool = { _ in false },
-        _ body:
-            @escaping (Request, _ isWanted: @escaping () -> Bool, @escaping Reply<Response>) -> Void
+        _ body: @escaping (Request, ServerCall, @escaping Reply<Response>) -> Void
     ) -> GRPCMethod {
         .unary { call in
             let request: Request
@@ -56,17 +59,45 @@ final class ServiceCalls {
             if call.metadata["hasleader"] == "true" && self.member.leader == .none {
                 return call.fail(Self.status(.noLeader))
             }
-            body(request, { !call.isOver }, { result in self.finish(call, result) })
-            self.loop.noteRequest()
+            guard self.auth.isEnabled else {
+                body(request, call, { result in self.finish(call, result) })
+                return self.loop.noteRequest()
+            }
+            self.admit(call, requirement) { denial in
+                if let denial { return call.fail(self.announcedStatus(denial)) }
+                body(request, call, { result in self.finish(call, result) })
+                self.loop.noteRequest()
+            }
         }
     }
 
-    /// Replicates a command; `answer` picks the response of its kind.
+    /// Calls back, unless the call is canceled, once its token can be judged: with the reason to
+    /// reject the call, or nil.
+    func admit(
+        _ call: ServerCall,
+        _ requirement: Authenticator.Requirement,
+        _ done: @escaping (EtcdError?) -> Void
+    ) {
+        auth.awaitToken(call.authToken) { failure in
+            guard !call.isOver else { return }
+            done(failure ?? self.auth.denial(of: call, requirement))
+        }
+    }
+
+    /// Replicates a command in the caller's name; `answer` picks the response of its kind.
     func propose<Response>(
         _ command: InternalRaftRequest,
+        for call: ServerCall,
         _ reply: @escaping Reply<Response>,
         _ answer: @escaping (ApplyResponse) -> Response?
     ) {
+        var command = command
+        do throws(EtcdError) {
+            let identity = try auth.identify(call)
+            if identity != .anonymous { command.identity = identity }
+        } catch {
+            return reply(.failure(error))
+        }
         member.propose(command) { result in
             switch result {
             case .success(let applied):

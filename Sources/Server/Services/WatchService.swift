@@ -98,7 +98,8 @@ final class WatchService {
         }
         switch request.requestUnion {
         case .createRequest(let creation):
-            hub.create(Watch(creation), on: session.id)
+            let watch = Watch(creation)
+            hub.create(watch, on: session.id, denial: denial(of: watch, session.stream))
             if creation.progressNotify { scheduleReport(session) }
         case .cancelRequest(let cancellation):
             hub.cancel(cancellation.watchID, on: session.id)
@@ -107,6 +108,19 @@ final class WatchService {
         }
         send()
         if hub.isFull(session.id) { session.setPaused(true) }
+    }
+
+    /// Permissions are checked only when a watch is created. The reason has the form of a Go gRPC
+    /// error, which clients compare to decide whether to log in again.
+    private func denial(of watch: Watch, _ call: ServerCall) -> String? {
+        do throws(EtcdError) {
+            let reader = try calls.auth.reader(of: call)
+            try calls.member.keyspace.auth.check(.read, watch.range, by: reader)
+            return nil
+        } catch {
+            let status = ServiceCalls.status(error)
+            return "rpc error: code = \(status.code.name) desc = \(status.message)"
+        }
     }
 
     private func wrote(_ session: WatchSession) {

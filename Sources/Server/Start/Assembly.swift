@@ -70,8 +70,9 @@ final class Assembly {
             initDaemon?.notifyReady(logger)
         }
         readyTime = .nanoseconds(settings.readyNanoseconds)
-        peerPort = PeerPort(PeerEndpoints(loop: loop, announced: settings.announced))
-        let calls = ServiceCalls(loop: loop)
+        let auth = Authenticator(loop: loop, settings: settings)
+        peerPort = PeerPort(PeerEndpoints(loop: loop, announced: settings.announced, auth: auth))
+        let calls = ServiceCalls(loop: loop, auth: auth)
         watches = WatchService(
             calls,
             maxRequestBytes: Self.maxMessageBytes(settings),
@@ -112,6 +113,7 @@ final class Assembly {
             watch: watches,
             cluster: ClusterService(calls),
             maintenance: MaintenanceService(calls, announced: settings.announced),
+            auth: AuthService(calls, bcryptCost: settings.auth.bcryptCost),
             lease: LeaseService(calls)
         )
         var configuration = GRPCServerConfiguration(router: router)

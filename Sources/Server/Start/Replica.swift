@@ -18,17 +18,13 @@ struct Replica {
     init(opening plan: Assembly.Plan, isForced: Bool = false) throws(Fatal) {
         let settings = plan.settings
         let mapSize = Quota.mapSize(configured: settings.quotaBackendBytes)
-        store = StoreDirectories(in: plan.directory.member, on: plan.disk) {
+        let store = StoreDirectories(in: plan.directory.member, on: plan.disk) {
             directory throws(BackendError) in
             try LMDBBackend(directory: directory, mapSize: mapSize)
         }
+        self.store = store
+        let (rows, keyspace, found) = try Self.open(store, plan)
         do throws(StartError) {
-            let (rows, keyspace, found) = try Startup.open(
-                store,
-                on: plan.disk,
-                directory: plan.directory.log,
-                first: plan.first
-            )
             let opened = isForced ? try Self.force(found, keyspace, plan) : found
             identity = Identity(
                 name: settings.name,
@@ -53,6 +49,31 @@ struct Replica {
         } catch {
             throw .start(error)
         }
+    }
+
+    private static func open(
+        _ store: StoreDirectories,
+        _ plan: Assembly.Plan
+    ) throws(Fatal) -> (backend: any Backend, keyspace: Keyspace, log: Startup.OpenLog) {
+        let opened: (backend: any Backend, keyspace: Keyspace, log: Startup.OpenLog)
+        do throws(StartError) {
+            opened = try Startup.open(
+                store,
+                on: plan.disk,
+                directory: plan.directory.log,
+                first: plan.first
+            )
+        } catch {
+            throw .start(error)
+        }
+        do throws(Fatal) {
+            try IgnoredAuth.check(opened.keyspace, in: plan.directory)
+        } catch {
+            opened.log.wal.close()
+            opened.backend.close()
+            throw error
+        }
+        return opened
     }
 
     /// The words of etcd, which operators and dashboards look for.
@@ -131,6 +152,7 @@ struct Replica {
         configuration.maxLearners = settings.maxLearners
         configuration.leaseCheckpoint = settings.leaseCheckpoint
         configuration.leaseCheckpointPersist = settings.leaseCheckpointPersist
+        configuration.simpleTokenSeconds = settings.auth.simpleTokenSeconds
         return configuration
     }
 }

@@ -1,0 +1,77 @@
+import GRPC
+import Keyspace
+import NIOCore
+import NIOPosix
+
+/// Runs bcrypt off the event loop, on at most half of the cores. Anonymous clients can ask for
+/// this work, so the queue is bounded, and the jobs of canceled calls are dropped.
+final class PasswordHasher {
+    private struct Job {
+        let call: ServerCall
+        let start: () -> Void
+    }
+
+    private let loop: MemberLoop
+    private let cost: Int
+    private var queue = CircularBuffer<Job>()
+    private var running = 0
+
+    private static let maxRunning = max(1, System.coreCount / 2)
+    private static let maxQueued = 4_096
+
+    init(loop: MemberLoop, cost: Int) {
+        self.loop = loop
+        self.cost = cost
+    }
+
+    func hash(_ password: String, for call: ServerCall, _ done: @escaping Done<[UInt8]>) {
+        let cost = cost
+        submit(call, done) { try Bcrypt.hash(password, cost: cost) }
+    }
+
+    func verify(
+        _ password: String,
+        against hash: [UInt8],
+        for call: ServerCall,
+        _ done: @escaping Done<Bool>
+    ) {
+        submit(call, done) { Bcrypt.verify(password, against: hash) }
+    }
+
+    typealias Done<Value> = (Result<Value, EtcdError>) -> Void
+
+    private func submit<Value: Sendable>(
+        _ call: ServerCall,
+        _ done: @escaping Done<Value>,
+        _ work: @escaping @Sendable () throws -> Value
+    ) {
+        if queue.count >= Self.maxQueued { queue.removeAll { $0.call.isOver } }
+        guard queue.count < Self.maxQueued else { return done(.failure(.tooManyRequests)) }
+        queue.append(Job(call: call, start: { self.run(work, done) }))
+        startJobs()
+    }
+
+    private func startJobs() {
+        while running < Self.maxRunning, let job = queue.popFirst() {
+            if !job.call.isOver { job.start() }
+        }
+    }
+
+    private func run<Value: Sendable>(
+        _ work: @escaping @Sendable () throws -> Value,
+        _ done: @escaping Done<Value>
+    ) {
+        running += 1
+        NIOThreadPool.singleton.runIfActive(eventLoop: loop.eventLoop, work)
+            .assumeIsolated()
+            .whenComplete { result in
+                self.running -= 1
+                if self.loop.isStopped {
+                    done(.failure(.stopped))
+                } else {
+                    done(result.mapError { ($0 as? EtcdError) ?? EtcdError.stopped })
+                }
+                self.startJobs()
+            }
+    }
+}
