@@ -97,7 +97,7 @@ struct AnswerText {
 
     private static let unlike: Set = [
         "Status.version", "Status.dbSize", "Status.raftIndex", "Status.raftTerm",
-        "Status.raftAppliedIndex", "Status.dbSizeInUse", "Hash.hash",
+        "Status.raftAppliedIndex", "Status.dbSizeInUse", "Hash.hash", "Authenticate.token",
     ]
     private static let ids: Set = ["ID", "memberID", "lease", "leader", "watch_id"]
 

@@ -22,6 +22,8 @@ final class Conversation {
     private let connection: GRPCConnection
     private let isAlone: Bool
     private var names: Names
+    /// Identifies the caller; see ``AuthCalls``.
+    private var metadata = Metadata()
     private var leases: [UInt64] = []
     private var streams: [String: ClientStream] = [:]
     private var transcript: [String] = []
@@ -92,6 +94,7 @@ final class Conversation {
         let text = words.joined(separator: " ")
         let stream = parts.count > 1 ? parts[1] : ""
         switch parts[0] {
+        case "as": metadata = try await AuthCalls.metadata(as: text, connection)
         case "given": try await prepare(text)
         case "Watch": try await send(text, as: WatchRequest.self, "Watch/Watch", stream)
         case "recv": try await receive(Int(text) ?? 1, stream)
@@ -118,7 +121,12 @@ final class Conversation {
         }
         let request = try method.request(try names.fill(String(line.dropFirst(label.count))))
         do throws(GRPCStatus) {
-            let bytes = try await connection.unary(method.path, request, timeout: Self.patience)
+            let bytes = try await connection.unary(
+                method.path,
+                request,
+                metadata: metadata,
+                timeout: Self.patience
+            )
             let response = try decode { try method.response(bytes) }
             if let name { bind(name, response) }
             say(label, response)
@@ -180,7 +188,11 @@ final class Conversation {
         if let open = streams[key] {
             stream = open
         } else {
-            stream = await connection.stream("/etcdserverpb.\(method)", timeout: Self.patience)
+            stream = await connection.stream(
+                "/etcdserverpb.\(method)",
+                metadata: metadata,
+                timeout: Self.patience
+            )
             streams[key] = stream
         }
         let request = try Method.encode(try names.fill(text), as: type)
@@ -235,6 +247,7 @@ final class Conversation {
     private func snapshot() async throws {
         let stream = await connection.stream(
             "/etcdserverpb.Maintenance/Snapshot",
+            metadata: metadata,
             timeout: Self.patience
         )
         var check = SnapshotCheck()

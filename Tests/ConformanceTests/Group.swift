@@ -10,7 +10,7 @@ struct Group: Sendable, CustomTestStringConvertible {
 
     static let all = [
         "kv", "watch", "lease", "cluster", "status", "hash", "hashkv", "alarm", "defragment",
-        "snapshot", "leader", "downgrade", "lock", "election", "health", "gateway",
+        "snapshot", "leader", "downgrade", "auth", "lock", "election", "health", "gateway",
     ].map(Group.init(name:))
 
     var testDescription: String { name }

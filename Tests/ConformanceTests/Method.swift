@@ -8,7 +8,7 @@ struct Method: Sendable {
     let request: @Sendable (_ text: String) throws -> [UInt8]
     let response: @Sendable (_ bytes: [UInt8]) throws -> any SwiftProtobuf.Message
 
-    private init<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
+    init<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
         _ path: String,
         _: Request.Type,
         _: Response.Type
@@ -31,7 +31,7 @@ struct Method: Sendable {
     }
 
     static func named(_ name: String) -> Method? {
-        all[name]
+        all[name] ?? AuthCalls.method(name)
     }
 
     private static let all: [String: Method] = [

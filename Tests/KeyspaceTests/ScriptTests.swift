@@ -74,6 +74,7 @@ import Testing
         case .success(.alarm(let response)): "\(response.alarms.count) alarms"
         case .success(.leaseGrant(let response)): "granted for \(response.ttl) s"
         case .success(.leaseRevoke(let response)): "revision \(response.header.revision)"
+        case .success(.auth(let response)): "\(response)"
         case .success(.leaseCheckpoint(let response)): "revision \(response.header.revision)"
         case .success(.none): "nothing"
         }

@@ -72,7 +72,8 @@ extension RunningMembers {
             let renamed = Identity(name: "b \"x\"", memberID: own.memberID, clusterID: cluster)
             try data.stamp(renamed)
             let text = String(decoding: try disk.read(path + "/identity.json"), as: UTF8.self)
-            #expect(text == #"{"name":"b \"x\"","member_id":"1","cluster_id":"3"}"# + "\n")
+            let json = #"{"name":"b \"x\"","member_id":"1","cluster_id":"3","auth":"supported"}"#
+            #expect(text == json + "\n")
             let other = Identity(name: "a", memberID: MemberID(rawValue: 2), clusterID: cluster)
             let error = #expect(throws: Fatal.self) { try data.stamp(other) }
             #expect(error?.code == .foreignData)

@@ -96,7 +96,7 @@ import Testing
                 "--corrupt-check-time=1s conflicts with --experimental-corrupt-check-time=2s"
             ),
             (["--config-file=/nowhere/etcd.yaml"], "cannot open /nowhere/etcd.yaml"),
-            (["--auth-token=jwt"], "authentication is not implemented yet"),
+            (["--auth-token=jwt"], "sign-method is missing or unknown"),
             (["--feature-gates=Nonsense=true"], "unrecognized feature gate: Nonsense"),
             (["--feature-gates=LeaseCheckpoint"], "missing bool value for LeaseCheckpoint"),
             (["--feature-gates=LeaseCheckpoint=so"], "invalid value of LeaseCheckpoint: so"),

@@ -228,13 +228,13 @@ extension RunningMembers {
                 let client = await cluster.client(0)
                 let error = await #expect(throws: EtcdClientError.self) {
                     let _: AuthEnableResponse = try await client.call(
-                        "Auth/AuthEnable",
+                        "Missing/AuthEnable",
                         AuthEnableRequest()
                     )
                 }
                 #expect(
                     error?.status
-                        == GRPCStatus(.unimplemented, "unknown service etcdserverpb.Auth")
+                        == GRPCStatus(.unimplemented, "unknown service etcdserverpb.Missing")
                 )
             }
         }

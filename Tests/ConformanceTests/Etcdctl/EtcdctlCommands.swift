@@ -3,7 +3,7 @@
 enum EtcdctlCommands {
     static let all =
         keys + transactions + watches + history + leases + concurrency + members + maintenance
-        + large + checks
+        + large + checks + auth
 
     /// What these do needs no server, or is about another one.
     static let local = [
@@ -204,18 +204,18 @@ enum EtcdctlCommands {
         """,
     ]
 
+    private static let auth = [
+        "etcdctl user add root:p", "etcdctl user add u:old", "etcdctl user list",
+        "echo p | etcdctl user passwd u --interactive=false",
+        "etcdctl role add root", "etcdctl role add r", "etcdctl role list",
+        "etcdctl role grant-permission r read k --prefix", "etcdctl role get r",
+        "etcdctl user grant-role root root", "etcdctl user grant-role u r", "etcdctl user get u",
+        "etcdctl auth enable", "etcdctl get k", "etcdctl --user u:p get k",
+        "etcdctl --user u:p put k v", "etcdctl --user root:p auth disable", "etcdctl auth status",
+        "etcdctl role revoke-permission r k --prefix", "etcdctl user revoke-role u r",
+        "etcdctl role delete r", "etcdctl user delete u",
+    ]
+
     /// Lines to which etcd 3.4.23 itself answers otherwise than 3.5.1, or that came with 3.5.
     static let newer = ["etcdctl alarm list -w json", "etcdctl auth status"]
-
-    /// What etcd-member does not serve yet, with what it says to each.
-    static let notYet: [(line: String, says: String)] =
-        [
-            "auth enable", "auth disable", "auth status", "user add u:p", "user delete u",
-            "user get u", "user list", "user grant-role u r", "user revoke-role u r",
-            "role add r", "role delete r", "role get r", "role list",
-            "role grant-permission r read k", "role revoke-permission r k",
-        ].map { ("etcdctl \($0)", unimplemented) }
-        + [("echo p | etcdctl user passwd u --interactive=false", unimplemented)]
-
-    private static let unimplemented = "Unimplemented desc = unknown service etcdserverpb.Auth"
 }

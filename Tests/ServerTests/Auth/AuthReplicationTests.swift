@@ -1,0 +1,137 @@
+import EtcdClient
+import EtcdProto
+import GRPC
+import Keyspace
+import KeyspaceDoubles
+import Member
+import NIOHTTP1
+import Server
+import Storage
+import TestKit
+import Testing
+
+extension RunningMembers {
+    /// Authentication across restores, snapshots, restarts and members of other kinds.
+    @Suite(
+        .timeLimit(.minutes(3)),
+        .enabled(if: Programs.member != nil, "etcd-member is not beside the tests")
+    )
+    struct AuthReplicationTests {
+        /// Restores an empty snapshot as member 0, with `--set-root-users`.
+        private func restore(_ cluster: AuthCluster, users: String) async throws -> Program.Outcome
+        {
+            let file = try FileDisk().open(cluster.path("empty.db"), .create)
+            _ = try SnapshotFile.save(try MemoryBackend().openView(), to: file)
+            file.close()
+            let list = try cluster.write("users", users)
+            let command = ["snapshot", "restore", file.path, "--set-root-users=\(list)"]
+            let program = try #require(Programs.member)
+            return try await Program.run(program, command + cluster.identityFlags(0, of: 1))
+        }
+
+        @Test func `etcd and etcd-member share tokens and reject the same entries`() async throws {
+            let etcd = try EtcdRelease.v3_5.tool("etcd")
+            try await AuthCluster.with { cluster in
+                try cluster.start(0, of: 2)
+                try cluster.start(1, of: 2, program: etcd)
+                let members = [try await cluster.connect(0), try await cluster.connect(1)]
+                try await members[0].enableAuth()
+                for (issuer, other) in [(members[0], members[1]), (members[1], members[0])] {
+                    let user = other.with(token: try await issuer.logIn("u").token)
+                    #expect(try await user.put("b") == "OK")
+                    #expect(try await user.put("d") == "permission denied")
+                }
+                for member in members {
+                    let root = try await member.logIn("root")
+                    let status: AuthStatusResponse = try await root.call(
+                        "Auth/AuthStatus",
+                        AuthStatusRequest.self
+                    )
+                    #expect(status.authRevision == 8)
+                    #expect(status.header.revision == 3)
+                }
+            }
+        }
+
+        /// A restored log starts after its snapshot, so the member that joins is sent one.
+        @Test(arguments: [false, true])
+        func `users reach a new member by snapshot and survive its restart`(
+            isUpstream: Bool
+        ) async throws {
+            let program: String? = try isUpstream ? EtcdRelease.v3_5.tool("etcd") : nil
+            try await AuthCluster.with { cluster in
+                let restored = try await restore(cluster, users: "root:a:b\nadmin:pw\n")
+                try #require(restored.status == 0, "\(restored.errors)")
+                try cluster.start()
+                let root = try await cluster.connect().logIn("root", password: "a:b")
+                let peer = #"peerURLs:"\#(cluster.peerURL(1))""#
+                let added = try await root.outcome("Cluster/MemberAdd", MemberAddRequest.self, peer)
+                try #require(added == "OK")
+                // etcd 3.5.1 rejects all tokens between such a snapshot and its next start.
+                for servesTokens in [!isUpstream, true] {
+                    let flags = ["--initial-cluster-state=existing"]
+                    try cluster.start(1, of: 2, program: program, flags)
+                    let joined = try await cluster.connect(1)
+                    #expect(try await joined.get("a") == "user name is empty")
+                    if servesTokens { #expect(try await joined.logIn("admin").put("a") == "OK") }
+                    try await cluster.stop(1)
+                }
+            }
+        }
+
+        @Test func `a bad line in the users file is reported without its text`() async throws {
+            try await AuthCluster.with { cluster in
+                let outcome = try await restore(cluster, users: "root:pw\nhunter2\n")
+                #expect(outcome.status == ExitCode.configuration.rawValue)
+                #expect(outcome.errors.contains("line 2") && !outcome.errors.contains("hunter2"))
+                #expect(try FileDisk().status(cluster.path("m0")) == nil)
+            }
+        }
+
+        @Test func `data whose authentication an older release ignored is refused`() async throws {
+            try await AuthCluster.with { cluster in
+                let restored = try await restore(cluster, users: "root:pw\n")
+                try #require(restored.status == 0, "\(restored.errors)")
+                let old = #"{"name":"m0","member_id":"1","cluster_id":"2"}"#
+                let stamp = try cluster.write("m0/identity.json", old)
+                let member = try cluster.start()
+                #expect(try await member.waitForExit() == ExitCode.configuration.rawValue)
+                #expect(member.errors.contains("release that did not enforce it"))
+                #expect(try FileDisk().read(stamp) == Array(old.utf8))
+            }
+        }
+
+        @Test func `auth changes wait until no member runs an older release`() async throws {
+            try await TestCluster.with(size: 3) { cluster in
+                for index in 0..<2 { try await cluster.start(index) }
+                _ = try await cluster.leader()
+                let client = await cluster.client(0)
+                let list: MemberListResponse = try await client.call(
+                    "Cluster/MemberList",
+                    MemberListRequest()
+                )
+                let third = try #require(list.members.first { $0.name == "m2" })
+                let current = PeerIdentity(
+                    memberID: MemberID(rawValue: third.id),
+                    clusterID: ClusterID(rawValue: list.header.clusterID),
+                    version: AnnouncedVersion(level: "3.5").peer,
+                    peerURLs: third.peerUrls
+                ).headers()
+                var older = current
+                older.remove(name: "X-Etcd-Member-Auth")
+                var request = AuthRoleAddRequest()
+                request.name = "r"
+                let port = await cluster.peerPort(0)
+
+                _ = try await PlainHTTP.get("/raft", port: port, method: .POST, headers: older)
+                let error = await #expect(throws: EtcdClientError.self) {
+                    let _: AuthRoleAddResponse = try await client.call("Auth/RoleAdd", request)
+                }
+                #expect(error?.status.message.hasSuffix("upgrade it first") == true)
+
+                _ = try await PlainHTTP.get("/raft", port: port, method: .POST, headers: current)
+                let _: AuthRoleAddResponse = try await client.call("Auth/RoleAdd", request)
+            }
+        }
+    }
+}
