@@ -117,7 +117,7 @@ let package = Package(
             dependencies: [
                 "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
                 "ProtobufWire", "EditDistance", "CBcrypt", "PKI", "TLS", "YAML", "Prometheus",
-                protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "CTLS", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
             ]
         ),
         .target(
@@ -162,8 +162,8 @@ let package = Package(
             name: "Agent",
             dependencies: [
                 "Operator", "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI",
-                "Storage", "HTTPClient", "MutualTLS", "Hex", "BackupJobs", nioPosix, logging,
-                crypto,
+                "Storage", "HTTPClient", "MutualTLS", "Hex", "BackupJobs", "Credentials",
+                "EtcdClient", "EtcdProto", "GRPC", "TLS", nioPosix, logging, crypto, nioCore,
             ]
         ),
 
@@ -205,7 +205,8 @@ let package = Package(
             name: "KubernetesRuntime",
             dependencies: [
                 "Agent", "ClusterAPI", "Controller", "Hex", "KubernetesAPI", "Machine",
-                "MemberClient", "PKI", "Planning", crypto, logging, nioPosix,
+                "MemberClient", "PKI", "Planning", "Credentials", "EtcdClient", "Operator", "TLS",
+                crypto, logging, nioPosix,
             ]
         ),
 
@@ -302,8 +303,8 @@ let package = Package(
             dependencies: [
                 "KubernetesAPI", "HTTPClient", "ClusterAPI", "TestKit", "Agent", "Controller",
                 "EtcdClient", "EtcdProto", "KubernetesRuntime", "Machine", "MutualTLS", "PKI",
-                "Planning", "Storage", "StorageDoubles", logging, nioCore, nioPosix, nioHTTP1,
-                protobuf,
+                "Planning", "Storage", "StorageDoubles", "Credentials", "GRPC", "MemberClient",
+                "Operator", "TLS", logging, nioCore, nioPosix, nioHTTP1, protobuf,
             ]
         ),
         .testTarget(

@@ -12,9 +12,6 @@ struct ConformanceTests {
     @Test(arguments: Contender.allCases, Group.all)
     func `all answer as recorded`(contender: Contender, group: Group) async throws {
         try require(contender.testDescription, isThere: contender.program != nil)
-        if contender == .ours, let reason = Group.unserved[group.name] {
-            try skip("\(group.name): \(reason)")
-        }
         let scenarios = try group.scenarios()
         let start = ContinuousClock.now
         let answers = try await answers(of: contender, to: scenarios)

@@ -5,9 +5,6 @@ import Testing
 struct Group: Sendable, CustomTestStringConvertible {
     let name: String
 
-    /// What etcd-member does not serve yet, and why: without its line here a group is compared.
-    static let unserved: [String: String] = [:]
-
     static let all = [
         "kv", "watch", "lease", "cluster", "status", "hash", "hashkv", "alarm", "defragment",
         "snapshot", "leader", "downgrade", "auth", "lock", "election", "health", "gateway",

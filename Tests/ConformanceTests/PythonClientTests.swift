@@ -27,7 +27,6 @@ struct PythonClientTests {
         let etcd = Contender.v3_5
         try require("Python with etcd3 and aetcd", isThere: PythonClients.python != nil)
         try require(etcd.testDescription, isThere: etcd.program != nil)
-        if let reason = Group.unserved[script.part] { try skip("\(script.part): \(reason)") }
         let theirs = try await output(of: script, on: etcd)
         let ours = try await output(of: script, on: .ours)
         #expect(ours == theirs)

@@ -37,19 +37,6 @@ struct EtcdctlTests {
     }
 
     @Test(arguments: EtcdRelease.allCases)
-    func `what is not served yet is refused in words`(release: EtcdRelease) async throws {
-        try require(release.testDescription, isThere: release.isInstalled)
-        let lines = EtcdctlCommands.notYet.filter {
-            release == .v3_5 || !EtcdctlCommands.newer.contains($0.line)
-        }
-        let transcripts = try await transcripts(of: lines.map(\.line), release, .ours)
-        for ((line, words), transcript) in zip(lines, transcripts) {
-            #expect(transcript.contains(words), "\(line)")
-            #expect(!transcript.hasSuffix("exit 0\n"), "\(line)")
-        }
-    }
-
-    @Test(arguments: EtcdRelease.allCases)
     func `no command is forgotten`(release: EtcdRelease) async throws {
         let help = try await Program.run(
             try release.tool("etcdctl"),
@@ -63,7 +50,7 @@ struct EtcdctlTests {
             $0.split(separator: "\t").first.map(String.init)
         }
         #expect(commands.count > 40)
-        let lines = EtcdctlCommands.all + EtcdctlCommands.notYet.map(\.line) + Self.mirrors
+        let lines = EtcdctlCommands.all + Self.mirrors
         for command in commands where !EtcdctlCommands.local.contains(command) {
             let isThere = lines.contains { $0.contains("etcdctl \(command)") }
             #expect(isThere, "etcdctl \(command) is not in the table")
