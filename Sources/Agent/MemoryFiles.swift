@@ -1,5 +1,5 @@
 import Controller
-package import Credentials
+import Credentials
 import Machine
 import Storage
 

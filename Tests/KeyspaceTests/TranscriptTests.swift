@@ -121,7 +121,7 @@ import Testing
         case .txn(let response): try response.jsonString()
         case .compaction(let response): try response.jsonString()
         case .alarm(let response): try response.jsonString()
-        case .leaseGrant, .leaseRevoke, .leaseCheckpoint, .none: ""
+        case .leaseGrant, .leaseRevoke, .leaseCheckpoint, .auth, .none: ""
         }
     }
 }

@@ -48,12 +48,14 @@ package struct MetricsServer: Sendable {
 
     private typealias Connection = NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>
 
+    package typealias Failure = OperatorError
+
     /// - Parameter read: Returns the metrics. It may block.
     package init(
         address: MetricsAddress,
         group: MultiThreadedEventLoopGroup,
         logger: Logger,
-        read: @escaping @Sendable () throws(OperatorError) -> String
+        read: @escaping @Sendable () throws(Failure) -> String
     ) {
         self.address = address
         self.group = group

@@ -1,5 +1,6 @@
 import EtcdClient
 import Storage
+import TestKit
 import Testing
 
 extension RunningMembers {
