@@ -29,12 +29,12 @@ rules:
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [secrets]
-    verbs: [get, create]
-  # The operator never deletes the next three. Some clusters require that permission for changing
-  # an object's owner, which happens when an EtcdCluster is deleted and applied again.
+    verbs: [get, create, update, delete]
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, create, update, patch, delete]
+    verbs: [get, list, create, update, patch, delete]
+  # The operator never deletes the next two. Some clusters require that permission for changing
+  # an object's owner, which happens when an EtcdCluster is deleted and applied again.
   - apiGroups: [""]
     resources: [services]
     verbs: [get, create, patch, delete]
@@ -57,6 +57,11 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
+  # An EtcdCluster that vanishes with its CRD keeps its data, whatever its deletionPolicy.
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [etcdclusters.etcd-operator.dev]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -162,6 +167,7 @@ spec:
             - --member-image=$(MEMBER_IMAGE)
             - --member-image-pull-policy=IfNotPresent
             - --lease-name=etcd-operator
+            - --metrics-address=[$(POD_IP)]:9379
           env:
             - name: MEMBER_IMAGE
               value: "etcd-operator:0.1.0"
@@ -173,9 +179,15 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
           ports:
             - name: probes
               containerPort: 8081
+            - name: metrics
+              containerPort: 9379
           livenessProbe:
             httpGet:
               path: /healthz

@@ -204,9 +204,9 @@ spec:
                 properties:
                   endpoint:
                     type: string
-                    pattern: ^\s*([Hh][Tt][Tt][Pp]://)?([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:]{2,39}\]):[0-9]{1,5}/*\s*$
-                    maxLength: 266
-                    description: Client URL of any member of the cluster to adopt. The other members are discovered through it.
+                    pattern: ^\s*([Hh][Tt][Tt][Pp][Ss]?://)?([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:]{2,39}\]):[0-9]{1,5}/*\s*$
+                    maxLength: 267
+                    description: Client URL of any member of the cluster to adopt. The other members are discovered through it. An https URL requires spec.tls.mode Provided.
               storage:
                 type: object
                 description: Location and size limit of each member's data.
@@ -338,7 +338,7 @@ spec:
                     x-kubernetes-validations:
                     - rule: self.all(name, size(name) <= 63 && name.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$'))
                       message: every key must be a flag name without leading dashes, such as max-txn-ops
-                    - rule: self.all(name, !name.startsWith('discovery-') && !(name in ['advertise-client-urls', 'auth-token', 'auto-compaction-mode', 'auto-compaction-retention', 'auto-tls', 'cert-file', 'client-cert-auth', 'client-crl-file', 'compatibility', 'config-file', 'data-dir', 'discovery', 'discovery-srv', 'election-timeout', 'force-new-cluster', 'heartbeat-interval', 'initial-advertise-peer-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'key-file', 'listen-client-http-urls', 'listen-client-urls', 'listen-peer-urls', 'log-outputs', 'max-request-bytes', 'name', 'peer-auto-tls', 'peer-cert-file', 'peer-client-cert-auth', 'peer-crl-file', 'peer-key-file', 'peer-trusted-ca-file', 'quota-backend-bytes', 'snapshot-count', 'strict-reconfig-check', 'trusted-ca-file', 'wal-dir']))
+                    - rule: self.all(name, !name.startsWith('discovery-') && !(name in ['advertise-client-urls', 'auto-compaction-mode', 'auto-compaction-retention', 'auto-tls', 'cert-file', 'client-cert-auth', 'client-crl-file', 'compatibility', 'config-file', 'data-dir', 'discovery', 'discovery-srv', 'election-timeout', 'force-new-cluster', 'heartbeat-interval', 'initial-advertise-peer-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'key-file', 'listen-client-http-urls', 'listen-client-urls', 'listen-peer-urls', 'log-outputs', 'max-request-bytes', 'name', 'peer-auto-tls', 'peer-cert-file', 'peer-client-cert-auth', 'peer-crl-file', 'peer-key-file', 'peer-trusted-ca-file', 'quota-backend-bytes', 'snapshot-count', 'strict-reconfig-check', 'trusted-ca-file', 'wal-dir']))
                       message: must not contain flags that the operator manages or does not support
                 default:
                   heartbeatInterval: 100ms
@@ -369,16 +369,65 @@ spec:
                 default: {}
               auth:
                 type: object
-                description: Credentials for a cluster that has etcd authentication enabled.
+                description: etcd authentication, and the operator's credentials.
                 properties:
                   credentialsFile:
                     type: string
                     pattern: ^[^\x00]+$
                     maxLength: 4095
-                    description: Path to a file with one line, NAME:PASSWORD, for an etcd user with the root role. Only the file's owner may have read access. The operator authenticates as this user after `etcdctl auth enable`; without it, the operator can only start and monitor such members. Update the file immediately after changing the password.
+                    description: Path to a file with one line, NAME:PASSWORD, for an etcd user with the root role. Only the file's owner may have read access. The operator logs in as this user. If spec.auth.enabled is true, it also creates the user and sets this password; otherwise, update the file immediately after changing the password.
                   allowUnauthenticated:
                     type: boolean
-                    description: If true, data that has authentication enabled may be restored into members that do not enforce it, as embedded members do not. Any client can then read and write every key. Otherwise such a restore is refused, even an automatic one.
+                    description: If true, a restore into embedded members turns off the authentication in the restored data, unless other fields of spec.auth provide a login. Any client can then read and write every key. With none of these fields, such a restore is refused, even an automatic one.
+                  enabled:
+                    type: boolean
+                    description: If true, the operator creates the users root and etcd-operator and enables authentication, which requires TLS. If false, it disables authentication. If unset, it leaves authentication as it is.
+                  rootPassword:
+                    type: object
+                    description: Source of the password of the user root. If unset, a password is generated.
+                    properties:
+                      file:
+                        type: string
+                        pattern: ^[^\x00]+$
+                        maxLength: 4095
+                        description: Path to a file that holds the password. Only the file's owner may have read access. Not on Kubernetes.
+                      secretKeyRef:
+                        type: object
+                        description: Kubernetes only. A Secret in place of file.
+                        properties:
+                          name:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Name of a Secret in the cluster's namespace.
+                          key:
+                            type: string
+                            pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                            maxLength: 253
+                            description: Key that holds the password.
+                        x-kubernetes-validations:
+                        - rule: has(self.name) && has(self.key)
+                          message: name and key are required
+                    x-kubernetes-validations:
+                    - rule: has(self.file) != has(self.secretKeyRef)
+                      message: exactly one of file and secretKeyRef must be set
+                  credentialsSecretRef:
+                    type: object
+                    description: Kubernetes only. A Secret in place of credentialsFile.
+                    properties:
+                      name:
+                        type: string
+                        pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                        maxLength: 253
+                        description: Name of a Secret in the cluster's namespace.
+                      key:
+                        type: string
+                        pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                        maxLength: 253
+                        description: Key that holds NAME:PASSWORD of an etcd user with the root role.
+                    x-kubernetes-validations:
+                    - rule: has(self.name) && has(self.key)
+                      message: name and key are required
                 default: {}
               healing:
                 type: object
@@ -525,7 +574,7 @@ spec:
                     enum:
                     - Required
                     - Never
-                    description: Whether to take a backup before rolling out a change to spec.engine, spec.network or spec.restartedAt. Required waits for a backup taken after the change, if a backup store is configured. Never skips the backup; use it when the backup store is failing and the change cannot wait.
+                    description: Whether to take a backup before rolling out a change to spec.engine, spec.network, spec.tls.mode or spec.restartedAt. Required waits for a backup taken after the change, if a backup store is configured. Never skips the backup; use it when the backup store is failing and the change cannot wait.
                     default: Required
                 default: {}
               paused:
@@ -541,8 +590,118 @@ spec:
                 enum:
                 - Retain
                 - Delete
-                description: What happens to the cluster when its spec is removed. Retain leaves the members running and keeps their data. Delete stops the members after a grace period and moves their data to the trash.
+                description: What happens to the cluster when its spec is removed. Retain leaves the members running and keeps their data. Delete stops the members after a grace period and moves their data to the trash. On Kubernetes the members always stop, and Delete deletes their PVCs after the grace period.
                 default: Retain
+              tls:
+                type: object
+                description: TLS for client and peer traffic.
+                properties:
+                  mode:
+                    type: string
+                    enum:
+                    - Disabled
+                    - Auto
+                    - Provided
+                    description: Source of the certificates. Disabled, the default, uses no TLS. Auto issues and rotates CAs and certificates. Provided takes them from spec.tls.provided.
+                  rotateBefore:
+                    type: string
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
+                    minLength: 1
+                    maxLength: 32
+                    description: How long before its expiry a certificate is replaced in mode Auto. Defaults to 30d.
+                    x-kubernetes-validations:
+                    - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1h'') && time <= duration(''4320h'')))'
+                      message: must be a duration from 1h to 180d in whole seconds, such as 100ms or 1m30s
+                  extraNames:
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: string
+                      pattern: ^((22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)(\.(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])){3}|\[?[0-9A-Fa-f]{0,4}(:[0-9A-Fa-f]{0,4}){2,8}\]?|([A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?\.)*([0-9][0-9-]*)?[A-Za-z]([A-Za-z0-9-]*[A-Za-z0-9])?\.?)$
+                      maxLength: 253
+                    x-kubernetes-list-type: set
+                    description: Additional host names and IP addresses for the server certificates in mode Auto.
+                  client:
+                    type: object
+                    description: What the client port accepts.
+                    properties:
+                      requireCertificate:
+                        type: boolean
+                        description: If true, the default, TLS clients must present a certificate from the client CA.
+                      allowPlaintext:
+                        type: boolean
+                        description: If true, the client port also accepts clients without TLS, while they migrate. Upstream etcd needs 3.4.25, 3.5.8 or later for this. Defaults to false.
+                  rotateCA:
+                    type: string
+                    maxLength: 4096
+                    description: Arbitrary string, usually a timestamp. In mode Auto, a new value starts one rotation of the CAs.
+                  caGracePeriod:
+                    type: string
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
+                    minLength: 1
+                    maxLength: 32
+                    description: How long clients get to update their files in each of the first two stages of a CA rotation. Defaults to 7d.
+                    x-kubernetes-validations:
+                    - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''2160h'')))'
+                      message: must be a duration from 1s to 90d in whole seconds, such as 100ms or 1m30s
+                  provided:
+                    type: object
+                    description: Certificates for mode Provided. Each source holds tls.crt, tls.key and ca.crt.
+                    properties:
+                      server:
+                        type: object
+                        description: Certificate of the client port, for server and client use.
+                        properties:
+                          secretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          directory:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Directory that holds the files. Not on Kubernetes.
+                        x-kubernetes-validations:
+                        - rule: has(self.secretName) != has(self.directory)
+                          message: exactly one of secretName and directory must be set
+                      peer:
+                        type: object
+                        description: Certificate of the peer port, for server and client use. Give it a CA of its own, or client certificates open the peer port too.
+                        properties:
+                          secretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          directory:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Directory that holds the files. Not on Kubernetes.
+                        x-kubernetes-validations:
+                        - rule: has(self.secretName) != has(self.directory)
+                          message: exactly one of secretName and directory must be set
+                      operator:
+                        type: object
+                        description: Client certificate of the operator.
+                        properties:
+                          secretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          directory:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Directory that holds the files. Not on Kubernetes.
+                        x-kubernetes-validations:
+                        - rule: has(self.secretName) != has(self.directory)
+                          message: exactly one of secretName and directory must be set
+                x-kubernetes-validations:
+                - rule: '!has(self.mode) || self.mode != ''Provided'' || (has(self.provided) && has(self.provided.server) && has(self.provided.peer) && has(self.provided.operator))'
+                  message: mode Provided requires provided.server, provided.peer and provided.operator
               pod:
                 type: object
                 description: Settings of the member Pods. Kubernetes only.
@@ -980,8 +1139,10 @@ spec:
                   message: 'to requires exactly one of time and revision, and from.backup: latest'
             default: {}
             x-kubernetes-validations:
-            - rule: '!has(self.auth) || !has(self.auth.credentialsFile) || (has(self.engine) && self.engine.type == ''etcd'')'
-              message: 'auth.credentialsFile requires engine type etcd: embedded members do not support authentication'
+            - rule: '!has(self.adopt) || !has(self.adopt.endpoint) || !self.adopt.endpoint.matches(''(?i)https://'') || (has(self.tls) && has(self.tls.mode) && self.tls.mode == ''Provided'')'
+              message: an https adopt.endpoint requires tls.mode Provided
+            - rule: '!has(self.auth) || !has(self.auth.enabled) || !self.auth.enabled || (has(self.tls) && has(self.tls.mode) && self.tls.mode != ''Disabled'' && !(has(self.tls.client) && has(self.tls.client.allowPlaintext) && self.tls.client.allowPlaintext))'
+              message: auth.enabled requires tls.mode Auto or Provided, without tls.client.allowPlaintext
             - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc)))'
               message: restore.from.backup requires backup.store or restore.from.cluster
           status:
@@ -1045,7 +1206,7 @@ spec:
                 x-kubernetes-list-type: atomic
               conditions:
                 type: array
-                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed, AuthenticationEnforced.'
+                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed, AuthenticationEnforced, CertificatesValid.'
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -1300,6 +1461,30 @@ spec:
                     type: integer
                     format: int64
                     description: Seconds from recoveredTime to highestRevisionTime.
+              tls:
+                type: object
+                description: State of the certificates, while any are in use.
+                properties:
+                  mode:
+                    type: string
+                    description: 'Source of the certificates: Auto or Provided.'
+                  expiresAt:
+                    type: string
+                    format: date-time
+                    description: Earliest expiry among the certificates in use.
+                  rotation:
+                    type: string
+                    description: CA rotation in progress, if any.
+              auth:
+                type: object
+                description: State of authentication, once it is known. Absent for a cluster that uses neither authentication nor TLS.
+                properties:
+                  enabled:
+                    type: boolean
+                    description: Whether members require a login.
+                  managed:
+                    type: boolean
+                    description: Whether the operator controls it, because spec.auth.enabled is set.
               restore:
                 type: object
                 description: Status of the most recent spec.restore.
