@@ -38,7 +38,10 @@ extension RunningMembers {
 
                 // It votes, it goes on from its own files, and the log goes on behind the snapshot.
                 let learner = MemberID(rawValue: added.member.id)
-                _ = try await first.memberPromote(learner)
+                // The leader hears of the learner's progress a moment after it is applied.
+                try await eventually("the learner is promoted") {
+                    (try? await first.memberPromote(learner)) != nil
+                }
                 try await machines.waitForEqualHash()
                 let sender = try await Scrape(port: machines.clientPort(0))
                 #expect(sender.sum("etcd_network_snapshot_send_success") >= 1)

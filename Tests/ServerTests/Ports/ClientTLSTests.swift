@@ -29,7 +29,7 @@ extension RunningMembers {
 
             let refusals: [(String?, String)] = [
                 (nil, "no certificate"),
-                ("peer", "unable to get local issuer certificate"),
+                ("peer", "not signed by a trusted CA"),
                 ("expired", "certificate has expired"),
                 ("misnamed", "client certificate authentication failed"),
             ]
