@@ -7,6 +7,7 @@ import NIOHTTP1
 import NIOPosix
 import Server
 import Synchronization
+import TestKit
 import Testing
 
 extension RunningMembers {
