@@ -42,6 +42,8 @@ package struct AgentReport: Sendable, Codable {
     package var isNameResolved = false
     /// The highest epoch of any order so far.
     package var epoch: UInt64 = 0
+    /// Of the newest order; nil if the volume is not this cluster's.
+    package var revision: UInt64?
     /// Nil if the agent is too old for TLS.
     package var certificates: CertificateFiles?
 

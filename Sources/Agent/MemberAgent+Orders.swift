@@ -38,7 +38,7 @@ extension MemberAgent {
     ) throws(OperatorError) -> OrderResult? {
         let order = request.order
         try ledger.admit(request.serial)
-        state.withLock { $0.epoch = request.serial.epoch }
+        state.withLock { $0.serial = request.serial }
         var result = OrderResult()
         if case .stop(let gracePeriod) = order {
             result.process = try stop(gracePeriod: gracePeriod, &ledger)

@@ -19,7 +19,8 @@ package final class MemberAgent: Sendable {
         /// How the latest process exited; nil while it runs.
         var lastCause: ExitCause?
         var slowSyncs = 0
-        var epoch: UInt64
+        /// That of the newest order.
+        var serial: Order.Serial?
         /// An order is using the volume.
         var isBusy = false
         var isShuttingDown = false
@@ -85,7 +86,7 @@ package final class MemberAgent: Sendable {
             clocks: clocks,
             logger: logger
         )
-        state = Mutex(State(lastContact: clocks.monotonicNow(), epoch: saved.newest?.epoch ?? 0))
+        state = Mutex(State(lastContact: clocks.monotonicNow(), serial: saved.newest))
         ledger = Mutex(saved)
     }
 
@@ -148,7 +149,10 @@ package final class MemberAgent: Sendable {
         }
         report.slowSyncs = known.slowSyncs
         report.isNameResolved = known.isNameResolved
-        report.epoch = known.epoch
+        report.epoch = known.serial?.epoch ?? 0
+        // A sentinel that cannot be read shows in the volume's state.
+        let owner: String? = try? volume.owner()
+        if owner == request.record.uid { report.revision = known.serial?.revision }
         report.certificates = volume.certificateFiles
         return report
     }

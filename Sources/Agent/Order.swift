@@ -56,6 +56,8 @@ package enum Order: Sendable, Codable {
     package struct Serial: Hashable, Comparable, Sendable, Codable {
         package var epoch: UInt64
         package var sequence: UInt64
+        /// Of the record on which the order rests. It has no part in the sorting.
+        package var revision: UInt64?
 
         package init(epoch: UInt64, sequence: UInt64) {
             self.epoch = epoch

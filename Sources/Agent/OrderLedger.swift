@@ -15,7 +15,7 @@ struct OrderLedger: Sendable {
     private(set) var newest: Order.Serial?
     /// Nil if no start was ordered, or a stop was ordered since.
     private(set) var start: Start?
-    private var savedEpoch: UInt64?
+    private var saved: Order.Serial?
     private let volume: String
     private let disk: any Disk
 
@@ -27,7 +27,7 @@ struct OrderLedger: Sendable {
         self.disk = disk
         do throws(OperatorError) {
             newest = try StateFile.load(Order.Serial.self, at: serialFile, on: disk)
-            savedEpoch = newest?.epoch
+            saved = newest
             start = try StateFile.load(Start.self, at: startFile, on: disk)
         } catch {
             // Exiting would put the member's data out of the operator's reach.
@@ -46,14 +46,15 @@ struct OrderLedger: Sendable {
         newest = serial
     }
 
+    /// Also saves a new revision.
     mutating func saveEpoch() throws(OperatorError) {
-        if savedEpoch != newest?.epoch { try saveSerial() }
+        if saved?.epoch != newest?.epoch || saved?.revision != newest?.revision { try saveSerial() }
     }
 
     mutating func saveSerial() throws(OperatorError) {
         guard let newest else { return }
         try write(StateFile.encode(newest), to: serialFile)
-        savedEpoch = newest.epoch
+        saved = newest
     }
 
     mutating func save(_ start: Start) throws(OperatorError) {

@@ -7,6 +7,8 @@ package struct TraceReport: Sendable, Codable {
     package let trace: RecordTrace
     /// The highest epoch of any order so far.
     package let epoch: UInt64
+    /// Of the newest order.
+    package let revision: UInt64?
     package let isRunning: Bool
 }
 
@@ -15,7 +17,12 @@ extension MemberAgent {
         // An operator without a record restarts no member, so the agent must go on doing that.
         try accept(recipient, isContact: false)
         let trace = try volume.files.trace()
-        let epoch = state.withLock { $0.epoch }
-        return TraceReport(trace: trace, epoch: epoch, isRunning: isRunning)
+        let serial = state.withLock { $0.serial }
+        return TraceReport(
+            trace: trace,
+            epoch: serial?.epoch ?? 0,
+            revision: serial?.revision,
+            isRunning: isRunning
+        )
     }
 }

@@ -16,6 +16,7 @@ package final class ConfigMapRecords: Records {
         var record: ClusterRecord
         var epoch: UInt64
         var nodes: [String: String]
+        var revisions: RecordRevisions
         var resourceVersion = ""
     }
 
@@ -27,6 +28,7 @@ package final class ConfigMapRecords: Records {
         /// What the first save stores beside the record.
         var firstEpoch: UInt64 = 1
         var firstNodes: [String: String] = [:]
+        var firstRevisions = RecordRevisions()
         var rollback: String?
     }
 
@@ -66,6 +68,9 @@ package final class ConfigMapRecords: Records {
     /// Higher than that of every earlier operator; zero until the record is loaded or created.
     package var epoch: UInt64 { contents?.epoch ?? 0 }
 
+    /// Nil until the record is loaded or created.
+    package var revisions: RecordRevisions? { contents?.revisions }
+
     /// The node on which each member was last started.
     package var nodes: [String: String] { contents?.nodes ?? [:] }
 
@@ -82,14 +87,21 @@ package final class ConfigMapRecords: Records {
         if let why = stored["data", "rolledBack"].stringValue { throw rollbackError(why) }
         var claimed = try decode(stored)
         claimed.epoch += 1
+        claimed.revisions.skip(to: clocks.wallNow())
         try await claim(claimed)
         return claimed.record
     }
 
     package func save(_ record: ClusterRecord) async throws(OperatorError) {
         guard var changed = contents else {
-            let (epoch, nodes) = state.withLock { ($0.firstEpoch, $0.firstNodes) }
-            return try await claim(Contents(record: record, epoch: epoch, nodes: nodes))
+            let known = state.withLock { $0 }
+            let first = Contents(
+                record: record,
+                epoch: known.firstEpoch,
+                nodes: known.firstNodes,
+                revisions: known.firstRevisions
+            )
+            return try await claim(first)
         }
         changed.record = record
         try await replace(with: changed)
@@ -183,6 +195,8 @@ package final class ConfigMapRecords: Records {
         object["data", "nodes"] = .string(Object.strings(new.nodes).json)
         if let rollback { object["data", "rolledBack"] = .string(rollback) }
         var written = new
+        written.revisions.advance(at: clocks.wallNow())
+        object["data", "revisions"] = .string(written.revisions.text)
         if new.resourceVersion.isEmpty {
             written.resourceVersion = try await api.create(.configMaps, object).resourceVersion
         } else {
@@ -199,6 +213,9 @@ package final class ConfigMapRecords: Records {
         guard let text = data["cluster.json"], let epoch = UInt64(data["epoch"] ?? ""),
             epoch < UInt64.max, let nodes = try? Object(json: Array((data["nodes"] ?? "").utf8))
         else { throw unusable("cluster.json, epoch or nodes is missing or invalid") }
+        guard let revisions = RecordRevisions(text: data["revisions"] ?? "0") else {
+            throw unusable("revisions is invalid")
+        }
         var record: ClusterRecord
         do throws(StateFile.Unusable) {
             record = try StateFile.decode(ClusterRecord.self, from: Array(text.utf8))
@@ -212,6 +229,7 @@ package final class ConfigMapRecords: Records {
             record: record,
             epoch: epoch,
             nodes: nodes.stringFields,
+            revisions: revisions,
             resourceVersion: stored.resourceVersion
         )
     }
@@ -233,15 +251,23 @@ package final class ConfigMapRecords: Records {
     // MARK: - Lost and rolled-back records
 
     /// Sets what the first save stores beside a rebuilt record.
-    func prepareRebuild(epoch: UInt64, nodes: [String: String]) {
+    func prepareRebuild(epoch: UInt64, revision: UInt64, nodes: [String: String]) {
         state.withLock { state in
             state.firstEpoch = epoch
+            state.firstRevisions = RecordRevisions(latest: revision)
             state.firstNodes = nodes
         }
     }
 
     /// What shows that the record is older than the cluster; nil if nothing does.
     var rollback: String? { state.withLock { $0.rollback } }
+
+    /// Sets `rollback` if `witness` was acted on at a revision that the record never had.
+    func check(revision: UInt64?, of witness: String) {
+        guard let revision, let revisions, !revisions.includes(revision) else { return }
+        let evidence = "it lacks revision \(revision), which \(witness) has seen"
+        state.withLock { $0.rollback = $0.rollback ?? evidence }
+    }
 
     /// Marks the ConfigMap so that no operator loads it again, and always throws. Without the mark,
     /// restarts would raise its epoch past the agents' and hide the rollback.

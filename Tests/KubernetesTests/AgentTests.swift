@@ -186,6 +186,18 @@ struct AgentFixture: Sendable {
         #expect(try await restarted.observe().epoch == 3)
     }
 
+    @Test func `the revision of the newest order is reported, also after a restart`() async throws {
+        let pod = try AgentFixture()
+        try await pod.bootstrap()
+        var serial = Order.Serial(epoch: 2, sequence: 3)
+        serial.revision = 7
+        let order = Order.checkSpaceToSalvage
+        let request = AgentRequest.Execute(order, to: pod.recipient, uid: "aa", serial: serial)
+        _ = try await pod.agent.execute(request)
+        let restarted = try AgentFixture(on: pod.disk)
+        #expect(try await restarted.observe().revision == 7)
+    }
+
     @Test func `misaddressed orders change nothing`() async throws {
         let pod = try AgentFixture()
         try await pod.bootstrap()

@@ -162,7 +162,9 @@ final class RecordServer: APIServer {
         #expect(loaded == nil)
         server.advance(30)
         await readSpec(resource(), records)
-        #expect(server.record["data"] == data)
+        for key in ["cluster.json", "epoch", "nodes"] {
+            #expect(server.record["data", key] == data[key])
+        }
     }
 
     @Test func `the status has the generation that the worker last read`() async throws {

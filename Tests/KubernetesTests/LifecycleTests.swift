@@ -186,6 +186,40 @@ final class LifecycleServer: APIServer {
         await #expect(throws: OperatorError.self) { _ = try await next.load() }
     }
 
+    @Test func `dropped revisions stay recognizable after later writes and loads`() throws {
+        var old = RecordRevisions()
+        old.advance(at: Timestamp(seconds: 1))
+        var dropped = old
+        dropped.advance(at: Timestamp(seconds: 2))
+        #expect(!old.includes(dropped.latest))
+        for seconds: Int64 in [3, 4] {
+            old.skip(to: Timestamp(seconds: seconds))
+            old.advance(at: Timestamp(seconds: seconds))
+        }
+        #expect(old.text == "1001 3000 3002 4000 4001")
+        let stored = try #require(RecordRevisions(text: old.text))
+        #expect(stored == old)
+        #expect(!stored.includes(dropped.latest))
+        #expect(stored.includes(1_000) && stored.includes(3_001))
+        for text in ["", "x", "1 2", "3 2 4"] { #expect(RecordRevisions(text: text) == nil) }
+    }
+
+    @Test(arguments: [true, false])
+    func `a later PVC reveals a rollback without any agent`(isRolledBack: Bool) async throws {
+        let first = makeRecords()
+        try await first.save(newRecord())
+        let old = try #require(server.all(.configMaps).first)
+        server.state.withLock { $0.seconds = 1 }
+        try await first.save(newRecord())
+        await makeRuntime(first).maintain(newRecord())
+        if isRolledBack { server.put(.configMaps, old) }
+        server.state.withLock { $0.seconds = 2 }
+        let second = makeRecords()
+        _ = try await second.load()
+        await makeRuntime(second).maintain(newRecord())
+        #expect(second.isSuperseded == isRolledBack)
+    }
+
     @Test func `PVCs grow but never shrink, and a refusal is reported once`() async {
         var record = newRecord()
         for member in record.members { server.put(.claims, claim(of: member.name)) }

@@ -17,6 +17,8 @@ enum MetadataKey {
     static let template = "etcd-operator.dev/template"
     /// On a PVC: the size and class that the spec asked for, before Kubernetes' defaults.
     static let request = "etcd-operator.dev/request"
+    /// On a member's PVC: `RecordRevisions.latest` at its creation.
+    static let revision = "etcd-operator.dev/record-revision"
     /// On the EtcdCluster, set by a user: comma-separated member IDs.
     static let lostMembers = "etcd-operator.dev/lost-members"
 }

@@ -169,7 +169,11 @@ extension PodRuntime {
             // An empty volume must never take the place of a launched member's.
             guard isNew else { return }
             let storage = record.accepted.spec.storage
-            try await create(.claims, objects(record).claim(of: member.name, storage: storage))
+            var created = objects(record).claim(of: member.name, storage: storage)
+            if let revision = records.revisions?.latest {
+                created["metadata", "annotations", MetadataKey.revision] = .string(String(revision))
+            }
+            try await create(.claims, created)
         }
         let pod = objects(record).pod(
             of: member.name,

@@ -51,6 +51,8 @@ extension PodRuntime {
                 evidence.agentError = error.description
             }
         }
+        // Here, because steps inspect a member and then send it an order.
+        records.check(revision: evidence.report?.revision, of: "the agent of \(name)")
         let found = evidence
         let (now, wall) = (context.clocks.monotonicNow(), context.clocks.wallNow())
         memory.withLock { $0.members[name, default: Entry()].update(found, at: now, wall: wall) }

@@ -48,11 +48,13 @@ extension PodRuntime {
         // Agents that were not asked, such as those on trashed PVCs, may have seen a later epoch.
         // Epochs count operator starts, and so stay behind the clock.
         var epoch = UInt64(clamping: context.clocks.wallNow().seconds)
+        var revision: UInt64 = all.compactMap { $0.recordRevision }.max() ?? 0
         for pod in pods {
             switch responses[pod.name] {
             case .success(let report)?:
                 traces.append(report.trace)
                 epoch = max(epoch, report.epoch)
+                revision = max(revision, report.revision ?? 0)
                 if report.isRunning { nodes[pod.name] = pod.podNodeName }
             case .failure(let error)?: throw obstacle(error.description)
             case nil: throw obstacle("Pod \(pod.name) is not running")
@@ -70,7 +72,7 @@ extension PodRuntime {
         }
         // A member that an operator started overrides an old copy.
         if !nodes.isEmpty { record.want(.up) }
-        records.prepareRebuild(epoch: epoch + 1, nodes: nodes)
+        records.prepareRebuild(epoch: epoch + 1, revision: revision, nodes: nodes)
         return record
     }
 
@@ -152,6 +154,12 @@ extension Object {
             name == "\(member)-\(uid)"
         else { return nil }
         return member
+    }
+
+    /// The record's revision when this PVC was created. A value that cannot be one is ignored.
+    var recordRevision: UInt64? {
+        guard let revision = UInt64(annotations[MetadataKey.revision] ?? "") else { return nil }
+        return revision < 1 << 62 ? revision : nil
     }
 
     var isTrashed: Bool { labels[MetadataKey.trash] != nil }

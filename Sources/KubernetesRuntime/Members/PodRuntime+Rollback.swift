@@ -36,8 +36,8 @@ package struct RollbackCheck {
 }
 
 extension PodRuntime {
-    /// Whether `maintain` may act on the record. The first call asks all running agents, because
-    /// an old record does not name the newer members and would have their Pods deleted.
+    /// Whether `maintain` may act on the record. The first call checks all PVCs and running agents,
+    /// because an old record does not name the newer members and would have their Pods deleted.
     func isCurrent(_ record: ClusterRecord) async -> Bool {
         if records.rollback != nil { return false }
         if memory.withLock({ $0.hasCheckedRollback }) { return true }
@@ -46,6 +46,9 @@ extension PodRuntime {
             return labels[MetadataKey.uid] == record.uid && labels[MetadataKey.incarnation] != nil
         }
         do throws(OperatorError) {
+            for claim in context.claims() where claim.labels[MetadataKey.uid] == record.uid {
+                records.check(revision: claim.recordRevision, of: "PVC \(claim.name)")
+            }
             if !pods.isEmpty { try await ensureSecret(record) }
             let check = rollbackCheck(record)
             let responses = await readTraces(from: pods)
@@ -54,7 +57,9 @@ extension PodRuntime {
                 else { continue }
                 let why = check.evidence(from: name, epoch: report.epoch, copy: report.trace.copy)
                 if let why { try await records.refuseRollback(because: why) }
+                records.check(revision: report.revision, of: "the agent of \(name)")
             }
+            if let why = records.rollback { try await records.refuseRollback(because: why) }
         } catch {
             if error != memory.withLock({ $0.sharedError }) {
                 warn("cannot confirm that the cluster record is current", error)

@@ -107,7 +107,8 @@ package final class PodRuntime: Runtime, Volumes {
             state.sequence += 1
             return state.sequence
         }
-        let serial = Order.Serial(epoch: records.epoch, sequence: sequence)
+        var serial = Order.Serial(epoch: records.epoch, sequence: sequence)
+        serial.revision = records.revisions?.latest
         return try await agent.send(order, uid: uid, serial: serial)
     }
 
