@@ -5,6 +5,7 @@ import StorageDoubles
 /// The volume of one PVC.
 final class SimulatedVolume {
     static let mountPath = "/var/lib/etcd"
+    private static let membersPath = mountPath + "/clusters/default/db/members"
 
     let member: String
     let claimName: String
@@ -27,7 +28,7 @@ final class SimulatedVolume {
         self.claimName = claimName
         self.claimUID = claimUID
         self.node = node
-        data = "\(SimulatedVolume.mountPath)/clusters/default/db/members/\(member)/data"
+        data = "\(SimulatedVolume.membersPath)/\(member)/data"
     }
 
     static func blankDisk() -> MemoryDisk {
@@ -43,8 +44,18 @@ final class SimulatedVolume {
     /// No fault or user has taken its data, or is about to.
     var isSound: Bool { deletedAt == nil && !isDestroyed && !isWiped && !isAbandoned }
 
-    var hasData: Bool { isSound && readLog() != nil }
+    /// Its member can run on it.
+    var hasData: Bool { isSound && readLog(in: data) != nil }
 
-    /// Nil if it has no WAL.
-    func readLog() -> Replica.Log? { try? Replica.Log(data, on: disk) }
+    /// Nil if it has no WAL. A recovery moves the data that it retires to the volume's own trash.
+    func readLog() -> Replica.Log? {
+        if let log = readLog(in: data) { return log }
+        let trash = "\(Self.membersPath)/trash"
+        guard let retired = try? disk.list(trash).max() else { return nil }
+        return readLog(in: "\(trash)/\(retired)/data")
+    }
+
+    private func readLog(in directory: String) -> Replica.Log? {
+        try? Replica.Log(directory, on: disk)
+    }
 }
