@@ -111,6 +111,21 @@ private final class EvictionServer: APIServer {
         #expect(server.minAvailable == 3)
     }
 
+    @Test(arguments: [(1, 2), (2, 2)] as [(Int, Int64)])
+    func `the budget covers a learner before its promotion`(voters: Int, minimum: Int64) async {
+        var growing = record
+        growing.members = Array(growing.members.prefix(voters + 1))
+        growing.members[voters].isVoter = false
+        growing.members[voters].hasLog = true
+        let learner = growing.members[voters]
+        await start().maintain(growing)
+        #expect(server.minAvailable == minimum)
+        let objects = ClusterObjects(growing, owner: ["name": "db"])
+        let template = PodTemplate(of: learner, in: growing, defaultImage: "a")
+        let pod = objects.pod(of: learner.name, template: template, pullPolicy: nil)
+        #expect(pod.labels["etcd-operator.dev/voter"] == "true")
+    }
+
     @Test func `a disruption waits for an eviction that no cache shows yet`() async throws {
         let runtime = await start()
         server.edit("PodDisruptionBudget/db") { $0["status", "disruptedPods", "db-1"] = "now" }

@@ -47,7 +47,10 @@ package struct ClusterObjects: Sendable {
 
     func claimName(of member: String) -> String { "\(member)-\(record.uid)" }
 
-    func isVoter(_ member: String) -> Bool { record.voters.contains { $0.name == member } }
+    /// Includes a learner that may be promoted, so that the PDB selects it before it votes.
+    func isVoter(_ member: String) -> Bool {
+        (record.voters + record.promotableLearners).contains { $0.name == member }
+    }
 
     // MARK: - Shared objects
 

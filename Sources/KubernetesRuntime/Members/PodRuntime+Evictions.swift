@@ -52,9 +52,11 @@ extension PodRuntime {
         let state = memory.withLock { $0 }
         if let until = state.evictionHold.until, now < until { return raisedBudget(record) }
         // A paused cluster must not block drains for good.
+        let isPaused = record.accepted.spec.paused
+        if !isPaused, !record.promotableLearners.isEmpty { return raisedBudget(record) }
         let last = state.ensured[budgetKey(record)]?.object
         let isRaised = last?.annotations[Self.holdKey] != nil
-        if record.accepted.spec.paused, !isRaised { return nil }
+        if isPaused, !isRaised { return nil }
         return objects(record).disruptionBudget
     }
 
@@ -95,7 +97,9 @@ extension PodRuntime {
         var budget = objects(record).disruptionBudget
         // A removed voter's Pod is still selected and ready for a moment, so it counts too.
         let selected: Int = record.members.count { $0.isVoter }
-        budget["spec", "minAvailable"] = .integer(Int64(selected))
+        // After a promotion, the new voter may allow one eviction, unless it is the second voter.
+        let quorum: Int = VoterSet.quorum(of: selected + record.promotableLearners.count)
+        budget["spec", "minAvailable"] = .integer(Int64(max(selected, quorum)))
         budget["metadata", "annotations", Self.holdKey] = "true"
         return budget
     }

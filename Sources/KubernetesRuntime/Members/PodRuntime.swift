@@ -212,6 +212,11 @@ extension ClusterRecord {
     /// A recovery needs its agents until it has been canceled.
     var wantsNoPods: Bool { recovery == nil && (desired != .up || accepted.spec.replicas == 0) }
 
+    /// These may be voters before the record says so.
+    var promotableLearners: [Member] {
+        members.filter { !$0.isVoter && $0.hasLog && $0.departure == nil }
+    }
+
     /// The record of the cluster that a recovery is building; its only member is the seed.
     var clusterBeingBuilt: ClusterRecord? {
         guard let recovery, recovery.phase == .building, let source = recovery.source else {
