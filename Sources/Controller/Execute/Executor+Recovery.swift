@@ -52,9 +52,13 @@ extension Executor {
     }
 
     func cancelRecovery(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
-        guard try await clearSeed(record), try await volumes.clearRecoveryWork() else {
-            return .notYet("a recovery process has not exited yet")
+        let busy = Outcome.notYet("a recovery process has not exited yet")
+        guard try await clearSeed(record) else { return busy }
+        // If this step is interrupted, the recovery may go on, and must not count on its snapshot.
+        if record.recovery?.salvaged != nil {
+            try await changeMembers(&record) { $0.abandonSurvivor() }
         }
+        guard try await volumes.clearRecoveryWork() else { return busy }
         try await changeMembers(&record) { $0.cancelRecovery() }
         return .done
     }
