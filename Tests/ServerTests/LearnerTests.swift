@@ -38,6 +38,9 @@ extension RunningMembers {
                 let ready = try await PlainHTTP.get("/readyz", port: port)
                 #expect(ready.status == 503)
                 #expect(ready.body.contains("[-]non_learner failed: not supported for learner"))
+                let single = try await PlainHTTP.get("/readyz/non_learner", port: port)
+                #expect(single.status == 503)
+                #expect(single.body == "[-]non_learner failed: not supported for learner\n\n")
                 let rest = "/readyz?exclude=non_learner&exclude=linearizable_read"
                 #expect(try await PlainHTTP.get(rest, port: port).status == 200)
                 #expect(try await PlainHTTP.get("/livez", port: port).status == 200)

@@ -30,6 +30,9 @@ extension RunningMembers {
                 #expect(try await PlainHTTP.get("/livez", port: port).body == "ok\n")
                 let ready = try await PlainHTTP.get("/readyz?verbose", port: port)
                 #expect(ready.body.contains("[+]linearizable_read ok"))
+                let single = try await PlainHTTP.get("/readyz/non_learner?verbose", port: port)
+                #expect(single.body == "[+]non_learner ok\nok\n")
+                #expect(try await PlainHTTP.get("/livez/non_learner", port: port).status == 404)
                 #expect(try await PlainHTTP.get("/nothing", port: port).status == 404)
                 #expect(try await PlainHTTP.get("/health", port: port, method: .POST).status == 405)
             }

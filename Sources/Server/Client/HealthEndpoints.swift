@@ -34,10 +34,13 @@ final class HealthEndpoints {
             onGet(head, reply) {
                 reply(.json(VersionDocument.text(self.announced, self.loop.member)))
             }
-        case "/livez": onGet(head, reply) { self.probe([.serializableRead], query, reply) }
-        case "/readyz":
-            onGet(head, reply) { self.probe(Check.allCases, query, reply) }
-        default: reply(.notFound)
+        default:
+            let excluded = query.values("exclude")
+            guard let checks = Self.checks(at: String(parts[0]), excluding: excluded) else {
+                return reply(.notFound)
+            }
+            let isVerbose = !query.values("verbose").isEmpty
+            onGet(head, reply) { self.probe(checks, isVerbose: isVerbose, reply) }
         }
     }
 
@@ -87,6 +90,17 @@ final class HealthEndpoints {
         case nonLearner = "non_learner"
     }
 
+    /// The checks of a probe, or the one in a path such as `/readyz/non_learner`; nil for any other
+    /// path.
+    private static func checks(at path: String, excluding excluded: [String]) -> [Check]? {
+        let probes: [String: [Check]] = ["/livez": [.serializableRead], "/readyz": Check.allCases]
+        if let all = probes[path] { return all.filter { !excluded.contains($0.rawValue) } }
+        for (root, all) in probes {
+            for check in all where path == "\(root)/\(check.rawValue)" { return [check] }
+        }
+        return nil
+    }
+
     /// Why a check that needs no quorum fails; nil when it passes.
     private func localFailure(of check: Check) -> String? {
         switch check {
@@ -99,25 +113,23 @@ final class HealthEndpoints {
     }
 
     private func probe(
-        _ checks: [Check],
-        _ query: Query,
+        _ wanted: [Check],
+        isVerbose: Bool,
         _ reply: @escaping (HTTPAnswer) -> Void
     ) {
-        let excluded = query.values("exclude")
-        let wanted = checks.filter { !excluded.contains($0.rawValue) }
         var lines: [String] = []
         var isWell = true
         func note(_ check: Check, _ problem: String?) {
             isWell = isWell && problem == nil
             let outcome = problem.map { "failed: \($0)" } ?? "ok"
-            lines.append("[\(problem == nil ? "+" : "-")]\(check.rawValue) \(outcome)")
+            lines.append("[\(problem == nil ? "+" : "-")]\(check.rawValue) \(outcome)\n")
         }
         func finish() {
-            let list = lines.joined(separator: "\n")
+            let list = lines.joined()
             if !isWell {
-                reply(.error(.serviceUnavailable, list + "\n\(isWell ? "ok" : "not ok")"))
+                reply(.error(.serviceUnavailable, list))
             } else {
-                let text = query.isOn("verbose") ? list + "\nok\n" : "ok\n"
+                let text = isVerbose ? list + "ok\n" : "ok\n"
                 reply(HTTPAnswer(.ok, ["Content-Type": "text/plain"], body: Array(text.utf8)))
             }
         }
