@@ -24,6 +24,12 @@ import Testing
         #expect(settings.maxTransactionOperations == 128)
         #expect(settings.maxRequestBytes == 1_572_864)
         #expect(settings.preVote)
+        #expect(settings.catchUpEntries == nil)
+    }
+
+    @Test(arguments: ["--snapshot-catchup-entries=7", "--experimental-snapshot-catchup-entries=7"])
+    func `the number of catch-up entries can be set by both names`(_ flag: String) throws {
+        #expect(try settings([flag]).catchUpEntries == 7)
     }
 
     @Test(

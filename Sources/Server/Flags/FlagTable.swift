@@ -162,7 +162,7 @@ package enum FlagTable {
             "snapshot-catchup-entries",
             .unsigned,
             "5000",
-            "Number of entries kept for slow followers after a Raft log compaction."
+            "Entries kept for slow followers at a log compaction; if unset, also the last 64 MiB."
         ),
         Flag(
             "experimental-snapshot-catchup-entries",

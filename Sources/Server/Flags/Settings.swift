@@ -27,7 +27,8 @@ package struct Settings: Sendable {
     /// After so long clients are promised to be served, even if by reads of the local state only.
     package var readyNanoseconds: Int64
     package var snapshotCount: UInt64
-    package var catchUpEntries: UInt64
+    /// Nil leaves the amount to the member, which also considers the size of the entries.
+    package var catchUpEntries: UInt64?
     package var quotaBackendBytes: Int64
     package var maxTransactionOperations: Int
     package var maxRequestBytes: Int
@@ -95,7 +96,9 @@ extension Settings {
         readyNanoseconds = FlagValue.nanoseconds(readyTime) ?? 0
         let entries = try flags.count("snapshot-count")
         snapshotCount = entries == 0 ? 10_000 : UInt64(entries)
-        catchUpEntries = UInt64(try flags.count(ofBothNames: "snapshot-catchup-entries"))
+        let catchUpFlag = try flags.name(ofBothNames: "snapshot-catchup-entries")
+        let catchUpCount = try flags.count(catchUpFlag)
+        catchUpEntries = flags.isGiven(catchUpFlag) ? UInt64(catchUpCount) : nil
         quotaBackendBytes = Int64(flags.value("quota-backend-bytes")) ?? 0
         maxTransactionOperations = try flags.count("max-txn-ops")
         maxRequestBytes = try flags.count("max-request-bytes")

@@ -142,7 +142,10 @@ struct Replica {
         configuration.preVote = settings.preVote
         configuration.hastensFirstElection = settings.hastensFirstElection
         configuration.snapshotCount = settings.snapshotCount
-        configuration.catchUpEntries = settings.catchUpEntries
+        if let entries = settings.catchUpEntries {
+            configuration.catchUpEntries = entries
+            configuration.catchUpBytes = 0
+        }
         configuration.maxRequestBytes = settings.maxRequestBytes
         configuration.quotaBackendBytes = settings.quotaBackendBytes
         configuration.autoCompaction = settings.autoCompaction

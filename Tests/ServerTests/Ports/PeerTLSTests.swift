@@ -64,11 +64,11 @@ extension RunningMembers {
             let flags = TLSTestbed.mutualFlags + tuning
             let leader = try bed.start(member: 0, peers: [peers[0]], flags)
             try await leader.expectReady()
-            // The Raft log is compacted only beyond 64 MiB.
             let large = String(repeating: "x", count: 1_200_000)
             let lease = try await bed.call(bed.clientURL()) { (client: EtcdClient) -> Int64 in
+                _ = try await client.put(PutRequest("large0", large))
                 for number in 0..<130 {
-                    _ = try await client.put(PutRequest("large\(number % 3)", large))
+                    _ = try await client.put(PutRequest("small\(number)", "v"))
                 }
                 return try await client.leaseGrant(ttl: 600).id
             }
