@@ -27,7 +27,6 @@ extension RunningMembers {
                 for number in 0..<40 {
                     _ = try await first.put(PutRequest("k\(number)", "v\(number)"))
                 }
-                // The log is cut off when it has more than 64 MiB that everybody has.
                 let large = String(repeating: "x", count: 1_200_000)
                 for number in 0..<130 {
                     _ = try await first.put(PutRequest("large\(number % 3)", large))

@@ -53,7 +53,7 @@ extension EndToEndTests {
             try await MixedCluster.with(
                 Array(repeating: migration.old, count: migration.size),
                 flags: { _ in flags + joining },
-                // Real etcd keeps 5,000 entries, ours 64 MiB of them.
+                // Real etcd keeps 5,000 entries.
                 prepare: { cluster in
                     let client = cluster.machines[0].etcd
                     let (count, bytes) = fromReal ? (5_400, 100) : (80, 1_000_000)
