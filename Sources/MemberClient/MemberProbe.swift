@@ -81,6 +81,7 @@ struct MemberProbe {
         if failure.isFromLearner { return .learnerWithoutToken(because: "no voter is healthy") }
         let verdict = MemberProbe.verdict(failure, answered: failure.isLoginFailure)
         var probe = Probe(verdict, message: "\(failure.status)")
+        probe.failedHandshake = failure.isHandshakeFailure
         if verdict == .unreachable {
             probe.isWithinReach = await isWithinReach()
             return probe

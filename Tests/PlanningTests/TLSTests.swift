@@ -86,6 +86,36 @@ import Testing
         }
     }
 
+    @Test func `members that fail handshakes after a change of CAs are restarted once`() {
+        var seen = DryRun.secured().seen
+        for index in 0..<3 {
+            seen = seen.hanging(index, for: .seconds(900), restarted: false).with(index) { member in
+                member.probe = Probe(.denied, message: "unknown CA")
+                member.probe.failedHandshake = true
+            }
+        }
+        seen.memberList = nil
+        func restarts(_ seen: Observation) -> Bool {
+            guard case .restart? = plan(seen).steps.first else { return false }
+            return true
+        }
+        #expect(!restarts(seen))
+        seen.certificates = CertificateObservation(trustHash: "replaced")
+        #expect(restarts(seen))
+
+        var undelivered = seen
+        undelivered.certificates?.problem = "cannot deliver certificates"
+        #expect(!restarts(undelivered))
+        var restarted = seen
+        var rejectingLogins = seen
+        for index in 0..<3 {
+            restarted.members[index].failedRestarts = 1
+            rejectingLogins.members[index].probe.failedHandshake = false
+        }
+        #expect(!restarts(restarted))
+        #expect(!restarts(rejectingLogins))
+    }
+
     @Test func `a member that its peers may reject for an expired certificate is not replaced`() {
         let cluster = DryRun.secured()
         var seen = cluster.seen.hanging(cluster.follower, for: .seconds(900), restarted: true)

@@ -11,7 +11,7 @@ import ClusterAPI
 /// - A stop that has begun is completed.
 /// - A cluster of one or two members restarts in place for a rollout or a rollback.
 /// - A rollback does not wait for another voter to return.
-/// - When no voter serves, a member that is reachable but silent is restarted.
+/// - When no voter serves, a member that is reachable but silent, or lacks new CAs, is restarted.
 /// - A fully healthy cluster is defragmented even if it is too small to serve meanwhile.
 struct DisruptionBudget {
     enum Verdict {
@@ -126,7 +126,10 @@ struct DisruptionBudget {
         if cluster.list == nil {
             // A learner never campaigns, so it names its last leader even when that is gone.
             let isDown = cluster.seen.serving.allSatisfy(\.probe.isLearner)
-            guard isDown, member.observed.silentSince != nil else { return .refused(nil) }
+            let isSilent = member.observed.silentSince != nil
+            guard isDown, isSilent || cluster.needsRestartForNewTrust(member) else {
+                return .refused(nil)
+            }
         } else if !member.record.isVoter, !voters.contains(member.id) {
             return nil
         } else if !voters.hasQuorum(without: member.id) {

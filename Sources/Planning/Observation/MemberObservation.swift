@@ -177,6 +177,8 @@ package struct Probe: Hashable, Sendable {
     /// For a member that does not respond: its port accepts or actively refuses connections, so the
     /// network path works.
     package var isWithinReach = false
+    /// The verdict is `denied` because the TLS handshake failed, and not because of a login.
+    package var failedHandshake = false
     /// The member has required authentication, as after `etcdctl auth enable`.
     package var hasUsers = false
     /// The Raft term of `leaderID`.

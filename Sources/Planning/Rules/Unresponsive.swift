@@ -12,12 +12,19 @@ extension ClusterView {
             return [.act(.restart(member: name), because: "\(name) is still shutting down")]
         }
         return members.compactMap { member in
-            guard member.health == .unresponsive, member.isStoppable,
-                !member.observed.isStopping, findings.blocked[member.name] == nil,
-                let why = list == nil ? silence(of: member) : failure(ofVoter: member)
+            guard member.isStoppable, !member.observed.isStopping,
+                findings.blocked[member.name] == nil, let why = reasonToRestart(member)
             else { return nil }
             return .act(.restart(member: member.name), because: why)
         }
+    }
+
+    private func reasonToRestart(_ member: MemberView) -> String? {
+        if needsRestartForNewTrust(member) {
+            return "\(member.name) fails TLS handshakes, and the CAs changed after it started"
+        }
+        guard member.health == .unresponsive else { return nil }
+        return list == nil ? silence(of: member) : failure(ofVoter: member)
     }
 
     /// A learner may take long to catch up, so `advanceLearner` times it instead.

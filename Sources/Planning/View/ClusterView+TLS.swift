@@ -49,6 +49,18 @@ extension ClusterView {
         return elapsed(since: since) >= spec.healing.unhealthyAfter
     }
 
+    /// The member fails handshakes, and was configured with other CAs than the valid ones in its
+    /// files. That follows an expired or lost CA, because etcd reads CAs only at startup. A restart
+    /// leaves the recorded hash to the next rollout, so one that did not help is not repeated.
+    func needsRestartForNewTrust(_ member: MemberView) -> Bool {
+        guard member.health == .denied, member.probe.failedHandshake,
+            !member.observed.hasFailedRestart, seen.certificateHealth?.status == .true,
+            let tls = member.record.launch?.tls, tls.trustHash != seen.trustHash,
+            let since = member.observed.failingSince
+        else { return false }
+        return elapsed(since: since) >= spec.healing.unhealthyAfter
+    }
+
     func noteCertificates(_ findings: inout Findings) {
         guard let value = seen.certificateHealth, value.status == .false else { return }
         // While the last good set is valid, the cluster is as healthy as before.
