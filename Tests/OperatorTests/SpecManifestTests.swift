@@ -16,6 +16,13 @@ import Testing
         SpecFile(path: "/s/\(name)", bytes: Array(text.utf8))
     }
 
+    @Test func `an EtcdBackup is valid on Kubernetes`() {
+        let text = "{\(Self.version), kind: EtcdBackup, metadata: {name: b}, spec: {cluster: a}}"
+        let file = SpecFile(path: "/s/a.yaml", bytes: Array(text.utf8), runtime: .kubernetes)
+        #expect(file.errors.isEmpty)
+        #expect(file.backups.count == 1)
+    }
+
     private func read(
         _ files: [String: String],
         after earlier: SpecCatalog = SpecCatalog()

@@ -52,10 +52,6 @@ package struct SpecFile: Hashable, Sendable {
                     skipped.append("\(path): warning: skipped a kustomization")
                 } else if tree["kind"]?.value == .string(EtcdBackup.kind) {
                     if let backup: EtcdBackup = read(tree) { backups.append(backup) }
-                    if runtime == .kubernetes {
-                        let message = "EtcdBackup is not supported on Kubernetes yet; remove it"
-                        errors.append("\(path): error: \(message)")
-                    }
                 } else if let cluster: EtcdCluster = read(tree) {
                     let problems = cluster.problems(on: runtime, source: tree)
                     errors += problems.map { $0.described(in: path) }
