@@ -8,10 +8,13 @@ import Keyspace
 struct SimpleTokens {
     private struct Session {
         let user: String
+        /// Of the Authenticate entry.
+        let index: UInt64
         var lastUsed: Tick
     }
 
     private let ttl: Int
+    /// By secret.
     private var sessions: [String: Session] = [:]
     /// Includes missed ticks, so that a stall does not extend a token's life.
     private var now: Tick = 0
@@ -34,8 +37,8 @@ struct SimpleTokens {
     mutating func applied(_ request: InternalRaftRequest, index: UInt64) {
         // A member that issues JWTs logs no secret, and the index alone could be guessed.
         if request.hasAuthenticate, !request.authenticate.simpleToken.isEmpty {
-            let token = SimpleToken(secret: request.authenticate.simpleToken, index: index)
-            sessions[token.text] = Session(user: request.authenticate.name, lastUsed: now)
+            let login = request.authenticate
+            sessions[login.simpleToken] = Session(user: login.name, index: index, lastUsed: now)
         } else if request.hasAuthDisable {
             sessions = [:]
         } else if request.hasAuthUserDelete {
@@ -50,30 +53,39 @@ struct SimpleTokens {
     }
 
     /// Returns the token's user and restarts its TTL.
-    mutating func use(_ token: String) -> String? {
-        guard let session = sessions[token], now - session.lastUsed <= ttl else { return nil }
-        if session.lastUsed != now { sessions[token] = Session(user: session.user, lastUsed: now) }
+    mutating func use(_ text: String) -> String? {
+        guard let token = SimpleToken(text), let session = sessions[token.secret],
+            token.names(entry: session.index), now - session.lastUsed <= ttl
+        else { return nil }
+        if session.lastUsed != now { sessions[token.secret]?.lastUsed = now }
         return session.user
     }
 }
 
-/// A random secret and the log index of its login, written as `secret.index`.
+/// A random secret and a log index, written as `secret.index`.
+///
+/// Current etcd writes the index before the login's entry, and accepts no other. Early releases,
+/// such as 3.5.1, write the entry's own index.
 package struct SimpleToken {
-    private let secret: String
+    fileprivate let secret: String
     package let index: UInt64
 
-    package init(secret: String, index: UInt64) {
+    /// - Parameter entry: The index of the Authenticate entry.
+    package init(secret: String, entry: UInt64) {
         self.secret = secret
-        self.index = index
+        index = entry - 1
     }
 
     package init?(_ text: String) {
         let parts = text.utf8.split(separator: UInt8(ascii: "."))
         guard parts.count == 2, let index = UInt64(Substring(parts[1])) else { return nil }
-        self.init(secret: String(Substring(parts[0])), index: index)
+        secret = String(Substring(parts[0]))
+        self.index = index
     }
 
     package var text: String { "\(secret).\(index)" }
+
+    fileprivate func names(entry: UInt64) -> Bool { index == entry || index == entry - 1 }
 }
 
 extension Member {

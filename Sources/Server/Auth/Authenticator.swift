@@ -42,7 +42,8 @@ final class Authenticator {
     /// index cannot keep the call waiting.
     func awaitToken(_ token: String?, _ done: @escaping (EtcdError?) -> Void) {
         guard isEnabled, case .simple = tokens, let token, let simple = SimpleToken(token),
-            simple.index > loop.member.appliedIndex.rawValue
+            simple.index >= loop.member.appliedIndex.rawValue,
+            loop.member.user(ofSimpleToken: token) == nil
         else { return done(nil) }
         loop.member.read { error in self.loop.perform { done(error) } }
         loop.wake()
@@ -130,7 +131,7 @@ final class Authenticator {
         index: UInt64
     ) throws(EtcdError) -> String {
         switch tokens {
-        case .simple: return SimpleToken(secret: login.simpleToken, index: index).text
+        case .simple: return SimpleToken(secret: login.simpleToken, entry: index).text
         case .jwt(let signer):
             let now = WallClock.milliseconds()
             return try signer.token(for: current(login.name), atMillisecond: now)
