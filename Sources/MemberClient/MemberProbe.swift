@@ -32,7 +32,9 @@ struct MemberProbe {
         } catch {
             return MemberLook(probe: .learnerWithoutToken(because: error.description))
         }
-        return await look()
+        let retried = await look()
+        guard retried.probe.needsTokenFromVoter else { return retried }
+        return MemberLook(probe: .learnerWithoutToken(because: "it rejects the one from a voter"))
     }
 
     /// The status of an unmanaged member. The client has no user, so a rejection is expected.
