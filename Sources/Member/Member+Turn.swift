@@ -18,11 +18,12 @@ extension Member {
             hasNewWork = false
             leases.demoteIfDeposed()
             tendUpkeep()
-            flushProposals()
+            flushOrHoldProposals()
             beginReadRound()
             settle()
             leases.demoteIfDeposed()
             applyCommitted(within: &budget)
+            failStrandedProposals()
             answerReads()
             leases.answerAppliedWaiters()
             budget.spendRound()

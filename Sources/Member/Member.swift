@@ -19,7 +19,7 @@ package import Storage
 ///
 /// Where to read on: `Member+Turn` (the loop), `+Proposals`, `+Reads`, `+Apply`, `+Membership`,
 /// `+Upkeep` (what a member does of its own accord), `LeaseManager`, `+Compaction`, `+Snapshots`,
-/// `Startup` (what is true at start).
+/// `+Failover`, `Startup` (what is true at start).
 package final class Member {
     package let configuration: MemberConfiguration
     package let keyspace: Keyspace
@@ -43,6 +43,7 @@ package final class Member {
     var waiters = Waiters()
     var proposals = ProposalQueue()
     var reads = ReadRounds()
+    var failover = Failover()
     var tokens: SimpleTokens
     /// Something has come up that going round once more can act on: a request, a new leader, a
     /// change of the group.
@@ -161,6 +162,7 @@ extension Member {
     /// are told of them.
     package func tick(missed: Int = 0) {
         now += 1
+        countLeaderSilence()
         raft.tick()
         expireRequests()
         repeatReadRound()
@@ -190,6 +192,7 @@ extension Member {
             return
         }
         step(message.asTaken)
+        noteContact(message)
     }
 
     /// The log's batches up to this number are durable.
@@ -201,6 +204,7 @@ extension Member {
     /// Messages to this peer do not arrive.
     package func reportUnreachable(_ id: MemberID) {
         raft.reportUnreachable(id.node)
+        noteBrokenLink(to: id)
     }
 
     /// The peer has been heard from since now.
@@ -221,6 +225,7 @@ extension Member {
 
     package func peerDisconnected(_ id: MemberID) {
         connections[id] = nil
+        noteBrokenLink(to: id)
     }
 
     /// What a peer says its version is; nil when it does not answer any more.

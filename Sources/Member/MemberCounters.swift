@@ -5,6 +5,10 @@ package struct MemberCounters: Sendable {
     package internal(set) var leaderChanges = 0
     /// Proposals that timed out or were withdrawn.
     package internal(set) var failedProposals = 0
+    /// Of those, the ones that failed early because their leader was replaced.
+    package internal(set) var strandedProposals = 0
+    /// How often queued proposals were not forwarded because the leader seemed to be down.
+    package internal(set) var proposalHolds = 0
     /// ReadIndex requests that were repeated because no response came in time.
     package internal(set) var slowReadIndexes = 0
     /// Linearizable reads that timed out or were interrupted by a new leader.

@@ -85,9 +85,10 @@ import Testing
         }
         // A replaced leader rarely has the time to renew anything.
         let expected = run.summary.occasions.filter { kind, _ in
-            kind.hasPrefix("watch") || kind.hasPrefix("lease") && kind != "leaseRenewedInVain"
+            ["watch", "lease", "proposal"].contains { kind.hasPrefix($0) }
+                && kind != "leaseRenewedInVain"
         }
-        #expect(expected.count >= 12)
+        #expect(expected.count >= 14)
         for (kind, count) in expected where count == 0 && run.summary.seeds >= 160 {
             Issue.record("\(kind) never came about")
         }

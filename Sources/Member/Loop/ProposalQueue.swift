@@ -25,6 +25,10 @@ struct ProposalQueue {
         items.isEmpty
     }
 
+    var ids: [UInt64] {
+        items.map(\.id)
+    }
+
     mutating func add(_ proposal: Proposal, id: UInt64) {
         let size =
             switch proposal {

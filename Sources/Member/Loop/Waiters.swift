@@ -55,6 +55,15 @@ struct Waiters {
             .compactMap { waiters.removeValue(forKey: $0) }
     }
 
+    /// Sorted, so that the order of replies is deterministic.
+    var ids: [UInt64] {
+        waiters.keys.sorted()
+    }
+
+    mutating func remove(_ id: UInt64) -> Waiter? {
+        waiters.removeValue(forKey: id)
+    }
+
     func contains(_ id: UInt64) -> Bool {
         waiters[id] != nil
     }

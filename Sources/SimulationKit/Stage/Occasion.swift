@@ -51,6 +51,10 @@ package enum Occasion: String, CaseIterable, Sendable {
     case leaseExpired
     /// What was left of leases was noted in the log.
     case leaseCheckpoint
+    /// A follower kept proposals in its queue because its leader seemed to be down.
+    case proposalHeld
+    /// A proposal failed before its timeout because its leader was replaced.
+    case proposalStranded
 
     // What comes about in the operator's world. A step is named after the event by which the
     // operator tells that it has made it.

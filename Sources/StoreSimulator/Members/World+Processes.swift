@@ -175,7 +175,11 @@ extension World {
         guard let member = machine.member, !machine.isReopening else { return }
         let before = member.appliedIndex
         noticeLateness(index)
+        let counted = member.counters
         let turn = member.turn(backendDue: machine.isBackendDue)
+        let counters = member.counters
+        stage.count(.proposalHeld, by: counters.proposalHolds - counted.proposalHolds)
+        stage.count(.proposalStranded, by: counters.strandedProposals - counted.strandedProposals)
         if let lost = turn.lostUpTo {
             stage.report(
                 "no invariant breaks",

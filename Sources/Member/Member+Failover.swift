@@ -1,0 +1,96 @@
+import EtcdProto
+import Keyspace
+import Raft
+
+/// What a member knows about its leader's health, and what still waits for a former leader.
+struct Failover {
+    /// Proposals that were given to Raft before the current term, and are not applied yet.
+    struct Stranded {
+        let ids: [UInt64]
+        /// How long they may still wait once an entry of the current term is applied.
+        let graceTicks: Int
+        var deadline: Tick?
+    }
+
+    /// The term in which proposals are given to Raft.
+    var term = Term.zero
+    var stranded: Stranded?
+    /// Ticks with a known leader since another member's last append or heartbeat.
+    var silentTicks = 0
+    /// The transport has reported a problem with the leader since its last append or heartbeat.
+    var isLinkBroken = false
+}
+
+/// Answers proposals soon after the leader fails, without ever proposing one twice.
+///
+/// A forwarded proposal carries no term. It can be delayed, or forwarded again by a deposed leader,
+/// and be applied in any later term, so its outcome stays unknown. Therefore a follower keeps
+/// proposals in its queue while its leader seems to be down: those succeed under the next leader.
+/// The ones that have left fail once this member has applied an entry of a newer term, because all
+/// that survived in a log was applied before that entry.
+extension Member {
+    private var isLeaderSilent: Bool {
+        failover.silentTicks > configuration.electionTicks / 2
+    }
+
+    func countLeaderSilence() {
+        if hasLeader { failover.silentTicks += 1 }
+    }
+
+    func noteBrokenLink(to id: MemberID) {
+        if id == leader { failover.isLinkBroken = true }
+    }
+
+    /// Call after Raft has processed a peer's message. A connection alone proves nothing: a leader
+    /// that has restarted is a follower, and drops proposals.
+    func noteContact(_ message: Message) {
+        guard message.kind == .append || message.kind == .heartbeat else { return }
+        let status = raft.basicStatus
+        guard message.from == status.leader, message.term == status.term else { return }
+        noteTerm()
+        failover.silentTicks = 0
+        failover.isLinkBroken = false
+    }
+
+    /// Offers the queued proposals to Raft, unless it would forward them to a leader that seems to
+    /// be down. After a false alarm they wait for one heartbeat.
+    func flushOrHoldProposals() {
+        noteTerm()
+        guard !proposals.isEmpty else { return }
+        if failover.isLinkBroken || isLeaderSilent, hasLeader, !isLeader {
+            counters.proposalHolds += 1
+        } else {
+            flushProposals()
+        }
+    }
+
+    /// Must run before a proposal is offered in a new term, and before the silence is reset.
+    private func noteTerm() {
+        guard term > failover.term else { return }
+        failover.term = term
+        let queued = Set(proposals.ids)
+        // A leader that was heard recently has probably transferred its leadership. It forwards
+        // late proposals to its successor, and those succeed after the new term's first entry.
+        let graceTicks = isLeaderSilent ? 0 : configuration.electionTicks
+        let ids = waiters.ids.filter { !queued.contains($0) }
+        failover.stranded = Failover.Stranded(ids: ids, graceTicks: graceTicks)
+    }
+
+    /// Fails the proposals of earlier terms that the current leader has not committed.
+    func failStrandedProposals() {
+        guard let stranded = failover.stranded,
+            let appliedTerm = logTerm(at: appliedIndex), appliedTerm >= failover.term
+        else { return }
+        let deadline = stranded.deadline ?? (now + stranded.graceTicks)
+        guard now >= deadline else {
+            failover.stranded?.deadline = deadline
+            return
+        }
+        failover.stranded = nil
+        for id in stranded.ids {
+            guard let waiter = waiters.remove(id) else { continue }
+            counters.strandedProposals += 1
+            fail(waiter, with: .timeoutDueToLeaderFail)
+        }
+    }
+}
