@@ -80,7 +80,7 @@ extension Member {
         leaderSince = now
         counters.leaderChanges += 1
         upkeep.leaderChanged()
-        for reader in reads.takeRound() { fail(reader, with: .leaderChanged) }
+        reads.restartRound()
         logger.info(
             state.role == .leader ? "became leader" : "following leader",
             metadata: ["leader": "\(state.leader)", "term": "\(term)"]

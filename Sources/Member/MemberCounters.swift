@@ -11,7 +11,7 @@ package struct MemberCounters: Sendable {
     package internal(set) var proposalHolds = 0
     /// ReadIndex requests that were repeated because no response came in time.
     package internal(set) var slowReadIndexes = 0
-    /// Linearizable reads that timed out or were interrupted by a new leader.
+    /// Linearizable reads that timed out or were interrupted by a snapshot.
     package internal(set) var failedReads = 0
     package internal(set) var leasesRenewed = 0
     package internal(set) var leasesExpired = 0

@@ -99,6 +99,16 @@ import Testing
         try expectWrites(0)
     }
 
+    @Test func `a linearizable read is repeated on the new leader`() throws {
+        let write = world.put("k", "v", on: old)
+        world.run(atMost: 1_000) { write.result != nil }
+        silenceLeader()
+        let read = world.get("k", on: follower)
+        world.run(atMost: 10_000) { read.result != nil }
+        #expect((try? read.result?.get()) == "v")
+        try expectWrites(1)
+    }
+
     @Test func `a forwarded write that survives in a log succeeds`() throws {
         let node = world.machines[old].id.node
         world.drops = { $0.kind == .appendResponse && $0.to == node }

@@ -71,10 +71,10 @@ struct ReadRounds {
         return ready.flatMap(\.readers)
     }
 
-    /// Gives up the round under way: its question went to a leader that is one no more.
-    mutating func takeRound() -> [Reader] {
-        defer { round = nil }
-        return round?.readers ?? []
+    /// Moves the current round's readers to the next round, because its leader was replaced.
+    mutating func restartRound() {
+        next = (round?.readers ?? []) + next
+        round = nil
     }
 
     mutating func takeAll() -> [Reader] {
