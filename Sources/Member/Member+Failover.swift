@@ -87,6 +87,7 @@ extension Member {
             return
         }
         failover.stranded = nil
+        output.settledTerm = failover.term
         for id in stranded.ids {
             guard let waiter = waiters.remove(id) else { continue }
             counters.strandedProposals += 1

@@ -26,6 +26,8 @@ package struct Turn {
     package var membershipChanged = false
     /// The leader known here changed (also to or from none).
     package var leaderChanged = false
+    /// Requests sent to leaders of terms before this one should not wait for a response any longer.
+    package var settledTerm: Term?
     /// This member's attributes are in the log for the first time since it started: it serves.
     package var becameReady = false
     /// The cluster has removed this member: it goes on for about a second, then the process ends.
@@ -47,5 +49,6 @@ package struct Turn {
         messages.isEmpty && log == nil && backend == nil && releaseLogBefore == nil
             && !membershipChanged && !leaderChanged && !becameReady && !removedSelf && !hasMore
             && snapshots.isEmpty && !mustReopen && changes.isEmpty && lostUpTo == nil
+            && settledTerm == nil
     }
 }

@@ -48,6 +48,7 @@ final class MemberLoop {
     private(set) var isCommitting = false
     private var leaderWaiters: [UInt64: (id: MemberID?, done: (Bool) -> Void)] = [:]
     private var nextLeaderWaiter: UInt64 = 0
+    private let leaderRequests = LeaderRequests()
     /// Those who wait for what is applied to be in the backend, and for how many commits.
     var flushes: [(commits: Int, done: () -> Void)] = []
     let views = ViewSlots()
@@ -307,6 +308,7 @@ final class MemberLoop {
                 onReady = nil
             }
             if turn.leaderChanged { answerLeaderWaiters() }
+            if let term = turn.settledTerm { leaderRequests.fail(before: term) }
             if turn.removedSelf { leaveSoon() }
             let isWritten = turn.log.map { write($0.batch, number: $0.number, isQuiet) } ?? false
             if let index = turn.releaseLogBefore { release(before: index) }
@@ -444,6 +446,15 @@ final class MemberLoop {
         eventLoop.assumeIsolated().scheduleTask(in: time) {
             self.leaderWaiters.removeValue(forKey: number)?.done(false)
         }
+    }
+
+    /// Sends a request to the leader. It fails early if that leader is replaced.
+    func askLeader(
+        _ request: PeerRequest,
+        at place: PeerAddresses.Place,
+        _ reply: @escaping PeerClient.Reply
+    ) {
+        transport.client.ask(request, at: place, leaderRequests.track(in: member.term, reply))
     }
 
     private func answerLeaderWaiters() {

@@ -51,7 +51,7 @@ final class PromotionForwarding {
             headers: headers,
             timeout: left
         )
-        loop.transport.client.ask(request, at: place) { result in
+        loop.askLeader(request, at: place) { result in
             guard case .success(let answer) = result else {
                 link.addresses.failed(place)
                 return self.askLater()

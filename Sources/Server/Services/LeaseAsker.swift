@@ -76,7 +76,7 @@ final class LeaseAsker {
             keepsConnection: true,
             maxAnswerBytes: Self.maxAnswerBytes
         )
-        loop.transport.client.ask(request, at: place) { result in
+        loop.askLeader(request, at: place) { result in
             switch result {
             case .success(let answer) where answer.status == .ok:
                 let decoded = inquiry.question.decode(answer.body)
