@@ -62,6 +62,7 @@ final class MemberLoop {
     var compactionWaiters: [(revision: Int64, done: () -> Void)] = []
     /// Reads of the local state that may be done now, in order.
     private var reads = CircularBuffer<() -> Void>()
+    private var isPerformingReads = false
     /// After so long the sockets and the clock get a look before the next read.
     private static let readTime = TimeAmount.milliseconds(2)
 
@@ -145,7 +146,14 @@ final class MemberLoop {
     private func wakeLater() {
         guard !isTurnScheduled, !isIdle else { return }
         isTurnScheduled = true
-        eventLoop.assumeIsolated().scheduleTask(in: .microseconds(50)) {
+        // The pause starts after the queued flushes, or it would be over before they are.
+        eventLoop.assumeIsolated().execute {
+            self.scheduleTurn(in: .microseconds(50))
+        }
+    }
+
+    private func scheduleTurn(in pause: TimeAmount) {
+        eventLoop.assumeIsolated().scheduleTask(in: pause) {
             self.isTurnScheduled = false
             self.takeTurn()
         }
@@ -155,10 +163,14 @@ final class MemberLoop {
     /// spread over several turns.
     func perform(_ read: @escaping () -> Void) {
         reads.append(read)
-        wake()
+        // Waking for the next slice of a long read would start a turn before any socket is read.
+        if !isPerformingReads { wake() }
     }
 
     private func performReads() {
+        guard !reads.isEmpty else { return }
+        isPerformingReads = true
+        defer { isPerformingReads = false }
         let end = NIODeadline.now() + Self.readTime
         while let read = reads.popFirst() {
             read()
