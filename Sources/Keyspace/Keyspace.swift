@@ -149,20 +149,33 @@ package final class Keyspace {
         pending.forget(upTo: number)
     }
 
-    /// The record of a version that the index knows. That it cannot be read means that the disk
-    /// or the index is broken; no answer would be right.
-    func record(_ revision: Revision) -> Record {
-        var bytes = pending.record(revision)
-        if bytes == nil {
-            do throws(BackendError) {
-                bytes = try backend.get(.key, RecordKey(revision).bytes)
-            } catch {
-                fatalError("cannot read revision \(revision): \(error)")
+    /// Calls `body` with the stored bytes of a version that the index knows. That it cannot be read
+    /// means that the disk or the index is broken; no answer would be right.
+    func withRecord(_ revision: Revision, _ body: (Span<UInt8>, RecordFields) -> Void) {
+        func take(_ bytes: Span<UInt8>) {
+            guard let fields = RecordFields(bytes) else {
+                fatalError("the record of revision \(revision) is damaged")
             }
+            body(bytes, fields)
         }
-        guard let bytes, let record = Record(bytes) else {
-            fatalError("the record of revision \(revision) is \(bytes == nil ? "lost" : "damaged")")
+        if let bytes = pending.record(revision) {
+            take(bytes.span)
+            return
         }
-        return record
+        do throws(BackendError) {
+            guard try backend.withRecord(RecordKey(revision), { take($0) }) else {
+                fatalError("the record of revision \(revision) is lost")
+            }
+        } catch {
+            fatalError("cannot read revision \(revision): \(error)")
+        }
+    }
+
+    /// Such a record to keep. One that is still pending shares its bytes.
+    func record(_ revision: Revision) -> Record {
+        var found = pending.record(revision).flatMap { Record($0) }
+        if found == nil { withRecord(revision) { found = Record(copying: $0, $1) } }
+        guard let found else { fatalError("the record of revision \(revision) is lost") }
+        return found
     }
 }

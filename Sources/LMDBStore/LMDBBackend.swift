@@ -8,14 +8,16 @@ package import Keyspace
 /// transaction serves all reads until it is renewed. Rows of the `key` bucket are written with
 /// `MDB_APPEND`, since revisions only grow.
 ///
-/// The C library is called here, in `LMDBEnvironment`, `LMDBView` and `CompactCopy` only. `commit`
-/// and `writeCompactCopy` run on the backend thread with transactions of their own; all other
-/// members of this class belong to the keyspace's owner.
+/// The C library is called here, in `LMDBEnvironment`, `LMDBView`, `RecordCursor` and `CompactCopy`
+/// only. `commit` and `writeCompactCopy` run on the backend thread with transactions of their own;
+/// all other members of this class belong to the keyspace's owner.
 @safe
 package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB locks by itself
     /// Nil once closed.
     private var environment: LMDBEnvironment?
     private var reader: OpaquePointer
+    /// On `reader`; opened by the first read that needs it.
+    private var recordCursor: RecordCursor?
     private let path: String
     private let mapSize: Int
     package private(set) var sizeInUse: Int64 = 0
@@ -42,6 +44,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
     /// The files stay open for as long as there are views of them.
     package func close() {
         guard environment != nil else { return }
+        recordCursor = nil
         unsafe mdb_txn_abort(reader)
         environment = nil
     }
@@ -146,6 +149,17 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
         return found
     }
 
+    package func withRecord(
+        _ key: RecordKey,
+        _ body: (Span<UInt8>) -> Void
+    ) throws(BackendError) -> Bool {
+        if let recordCursor { return try recordCursor.withRecord(key, body) }
+        let environment = try checkOpen("get")
+        let opened = try unsafe RecordCursor(environment, reader)
+        recordCursor = opened
+        return try opened.withRecord(key, body)
+    }
+
     package func scan(
         _ bucket: Bucket,
         from: [UInt8],
@@ -162,6 +176,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
 
     package func renewReader() throws(BackendError) {
         let environment = try checkOpen("renew reader")
+        recordCursor = nil
         unsafe mdb_txn_reset(reader)
         try unsafe LMDBEnvironment.check(mdb_txn_renew(reader), "renew reader", path)
         sizeInUse = try countUsedBytes(environment)
@@ -178,6 +193,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
         try CompactCopy(in: path).adopt()
         let fresh = try LMDBEnvironment(directory: path, mapSize: mapSize)
         let freshReader = try unsafe fresh.begin(MDB_RDONLY, "begin reading")
+        recordCursor = nil
         unsafe mdb_txn_abort(reader)
         unsafe reader = freshReader
         environment = fresh

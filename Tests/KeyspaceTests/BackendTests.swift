@@ -32,6 +32,41 @@ import Testing
         return batch
     }
 
+    @Test(arguments: kinds)
+    func `withRecord agrees with get, across commits and a defragmentation`(kind: String) throws {
+        try withStore(kind) { store in
+            let backend = try store.open()
+            func compare() throws {
+                let mains: [Int64] = Array(1...420) + [400, 3, 250, 249, 1, 7]
+                for main in mains {
+                    let key = RecordKey(Revision(main: main))
+                    var seen: [UInt8]?
+                    let isFound = try backend.withRecord(key) { seen = [UInt8](copying: $0) }
+                    let wanted = try backend.get(.key, key.bytes)
+                    #expect(seen == wanted)
+                    #expect(isFound == (wanted != nil))
+                }
+            }
+            func records(_ mains: Range<Int64>) -> [(main: Int64, value: String)] {
+                mains.map { (main: $0, value: String(repeating: "v", count: Int($0) * 13)) }
+            }
+            try compare()
+            try backend.commit(batch(1, records: records(2..<300)))
+            try compare()
+            try backend.renewReader()
+            try compare()
+            try backend.commit(batch(2, records: records(300..<410), deletions: [7, 250]))
+            try backend.renewReader()
+            try compare()
+            try backend.writeCompactCopy()
+            try backend.adoptCompactCopy()
+            try compare()
+            backend.close()
+            let key = RecordKey(Revision(main: 2))
+            #expect(throws: BackendError.self) { try backend.withRecord(key) { _ in } }
+        }
+    }
+
     private func rows(_ backend: any Backend, _ bucket: Bucket) throws -> [String] {
         var rows: [String] = []
         try backend.scan(bucket, from: []) { key, value in

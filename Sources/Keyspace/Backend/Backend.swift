@@ -10,6 +10,10 @@ package protocol Backend: AnyObject, Sendable {
     /// The value of a key.
     func get(_ bucket: Bucket, _ key: [UInt8]) throws(BackendError) -> [UInt8]?
 
+    /// Calls `body` with a row of the `key` bucket, without copying it where that is possible.
+    /// Returns false if there is no such row. The body must not call the backend.
+    func withRecord(_ key: RecordKey, _ body: (Span<UInt8>) -> Void) throws(BackendError) -> Bool
+
     /// Walks the rows from `from` on in key order until `body` returns false. The body must not
     /// call the backend.
     func scan(
@@ -42,6 +46,17 @@ package protocol Backend: AnyObject, Sendable {
 
     /// Frees everything; later calls throw. Repeating it is harmless.
     func close()
+}
+
+extension Backend {
+    package func withRecord(
+        _ key: RecordKey,
+        _ body: (Span<UInt8>) -> Void
+    ) throws(BackendError) -> Bool {
+        guard let record = try get(.key, key.bytes) else { return false }
+        body(record.span)
+        return true
+    }
 }
 
 /// What a backend held at one of its commits. Any one thread at a time uses it, beside the owner of

@@ -17,6 +17,11 @@ package struct Record: Sendable, Hashable {
         self.fields = fields
     }
 
+    init(copying bytes: Span<UInt8>, _ fields: RecordFields) {
+        self.bytes = [UInt8](copying: bytes)
+        self.fields = fields
+    }
+
     package var key: ArraySlice<UInt8> { bytes[fields.key] }
     package var value: ArraySlice<UInt8> { bytes[fields.value] }
     package var createRevision: Int64 { fields.createRevision }

@@ -29,11 +29,16 @@ package struct RecordKey: Comparable, Hashable, Sendable {
     package var bytes: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(RecordKey.size + 1)
+        append(to: &bytes)
+        return bytes
+    }
+
+    /// For callers that reuse a buffer.
+    package func append(to bytes: inout [UInt8]) {
         bytes.appendBigEndian(UInt64(bitPattern: revision.main))
         bytes.append(RecordKey.separator)
         bytes.appendBigEndian(UInt64(bitPattern: revision.sub))
         if isTombstone { bytes.append(RecordKey.tombstoneMark) }
-        return bytes
     }
 
     /// Reads a row's key; nil when the bytes are not one.
