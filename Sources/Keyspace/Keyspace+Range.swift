@@ -27,11 +27,33 @@ extension Keyspace {
         return rows
     }
 
-    private func single(_ request: RangeRequest, current: Int64) throws(EtcdError) -> RangeRows {
+    /// Passes the record of a single key, if it exists, as the response holds it. For requests
+    /// that are `isAnsweredInKeyOrder` and not `countOnly`.
+    package func get(_ request: RangeRequest, _ body: RecordParts) throws(EtcdError) {
+        counters.ranges += 1
+        guard let version = try findVersion(for: request, current: revision) else { return }
+        withRecord(version) { record, fields in
+            fields.split(record, omittingValue: request.keysOnly, body)
+        }
+    }
+
+    func revisionToRead(_ request: RangeRequest, current: Int64) throws(EtcdError) -> Int64 {
         guard request.revision <= current else { throw .futureRev }
         let revision = request.revision > 0 ? request.revision : current
         guard revision >= compactRevision else { throw .compacted }
-        guard let version = index.revision(of: request.key.span, at: revision) else {
+        return revision
+    }
+
+    private func findVersion(for request: RangeRequest, current: Int64) throws(EtcdError)
+        -> Revision?
+    {
+        let revision = try revisionToRead(request, current: current)
+        let key = request.key
+        return index.revision(of: key.span, at: revision)
+    }
+
+    private func single(_ request: RangeRequest, current: Int64) throws(EtcdError) -> RangeRows {
+        guard let version = try findVersion(for: request, current: current) else {
             return RangeRows(revision: current, count: 0)
         }
         var rows = RangeRows(revision: current, count: 1)

@@ -87,6 +87,12 @@ package struct RangeRows: Sendable {
 }
 
 extension RangeRequest {
+    /// Whether the response is the first records of the range, neither filtered nor reordered.
+    package var isAnsweredInKeyOrder: Bool {
+        guard sortTarget == .key, !filtersRevisions else { return false }
+        return sortOrder == .none || sortOrder == .ascend
+    }
+
     var filtersRevisions: Bool {
         minModRevision != 0 || maxModRevision != 0
             || minCreateRevision != 0 || maxCreateRevision != 0

@@ -42,6 +42,22 @@ struct RecordFields: Hashable, Sendable {
     }
 }
 
+/// Receives an encoded `mvccpb.KeyValue` as two consecutive parts, which it must copy to keep.
+package typealias RecordParts = (Span<UInt8>, Span<UInt8>) -> Void
+
+extension RecordFields {
+    /// Passes the record that these fields describe, if asked without its value field.
+    func split(_ record: Span<UInt8>, omittingValue: Bool, _ body: RecordParts) {
+        var omitted = record.count..<record.count
+        if omittingValue, !value.isEmpty {
+            omitted = (value.upperBound - fieldSize(length: value.count))..<value.upperBound
+        }
+        let before: Range<Int> = 0..<omitted.lowerBound
+        let after: Range<Int> = omitted.upperBound..<record.count
+        body(record.extracting(before), record.extracting(after))
+    }
+}
+
 extension [UInt8] {
     /// Appends a varint field, or nothing for zero.
     mutating func appendField(_ number: UInt8, _ value: Int64) {

@@ -2,6 +2,7 @@ import EtcdProto
 import GRPC
 import Keyspace
 import Member
+import NIOCore
 
 /// `etcdserverpb.KV`: reads from this member's state behind a barrier, writes through the log.
 final class KVService {
@@ -33,19 +34,25 @@ final class KVService {
     ) {
         guard passes({ () throws(EtcdError) in try self.member.keyspace.check(request) }, reply)
         else { return }
-        if !request.rangeEnd.isEmpty {
-            return behindBarrier(isNeeded: !request.serializable, reply) {
-                RangeReading(request, self.calls, call, reply).begin()
+        behindBarrier(isNeeded: !request.serializable, reply) {
+            guard request.rangeEnd.isEmpty else {
+                return RangeReading(request, self.calls, call, reply).begin()
+            }
+            do throws(EtcdError) {
+                try self.getSingleKey(request, call)
+            } catch {
+                reply(.failure(error))
             }
         }
-        barrier(isNeeded: !request.serializable, reply) { () throws(EtcdError) in
-            let reader = try self.calls.auth.reader(of: call)
-            try self.member.keyspace.authorize(request, by: reader)
-            try self.member.keyspace.auth.checkUnchanged(since: reader)
-            var response = try self.member.keyspace.range(request)
-            response.header = self.calls.header(revision: response.header.revision)
-            return response
-        }
+    }
+
+    private func getSingleKey(_ request: RangeRequest, _ call: ServerCall) throws(EtcdError) {
+        let keyspace = member.keyspace
+        let reader = try calls.auth.reader(of: call)
+        try keyspace.authorize(request, by: reader)
+        try keyspace.auth.checkUnchanged(since: reader)
+        let message = try RangeEncoder.get(request, keyspace, header: calls.bareHeader)
+        calls.respond(to: call, encoded: message)
     }
 
     private func put(

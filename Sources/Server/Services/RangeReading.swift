@@ -2,6 +2,7 @@ import EtcdProto
 import GRPC
 import Keyspace
 import Member
+import NIOCore
 
 /// One range on its way to an answer: some keys at a time, with turns of everybody else in between,
 /// as of the revision at its beginning.
@@ -11,8 +12,11 @@ final class RangeReading {
     private let call: ServerCall
     private var reader = AuthIdentity.anonymous
     private let reply: ServiceCalls.Reply<RangeResponse>
-    private var walk: RangeWalk?
+    private var encoder: RangeEncoder?
     private var keyspace: Keyspace
+
+    /// Ends a slice of large values before its keys are used up.
+    private static let bytesPerSlice = 512 << 10
 
     init(
         _ request: RangeRequest,
@@ -32,7 +36,7 @@ final class RangeReading {
             keyspace = calls.member.keyspace
             reader = try calls.auth.reader(of: call)
             try keyspace.authorize(request, by: reader)
-            walk = try RangeWalk(request, keyspace)
+            encoder = try RangeEncoder(request, keyspace, header: calls.bareHeader)
             goOn()
         } catch {
             reply(.failure(error))
@@ -41,17 +45,17 @@ final class RangeReading {
 
     private func goOn() {
         // A client that gave up asks again, and the two reads would slow each other down.
-        guard !call.isOver else { return }
+        guard !call.isOver, let encoder else { return }
         // A snapshot has taken the place of the keyspace: it is at least as new.
         guard keyspace === calls.member.keyspace else { return begin() }
         do throws(EtcdError) {
-            guard let rows = try walk?.step(keyspace, keys: MemberLoop.keysPerSlice) else {
-                return calls.loop.perform { self.goOn() }
+            switch try encoder.step(keys: MemberLoop.keysPerSlice, bytes: Self.bytesPerSlice) {
+            case .unfinished: calls.loop.perform { self.goOn() }
+            case .finished(let message):
+                try keyspace.auth.checkUnchanged(since: reader)
+                calls.respond(to: call, encoded: message)
+            case .tooLarge: calls.failAsTooLarge(call)
             }
-            try keyspace.auth.checkUnchanged(since: reader)
-            var response = rows.response
-            response.header = calls.header(revision: response.header.revision)
-            reply(.success(response))
         } catch {
             reply(.failure(error))
         }

@@ -145,19 +145,6 @@ extension WatchEvent {
     }
 }
 
-extension ByteBuffer {
-    /// The beginning of a field that carries its length.
-    fileprivate mutating func writeField(_ number: UInt8, length: Int) {
-        writeInteger(number << 3 | 2)
-        var rest = length
-        while rest >= 0x80 {
-            writeInteger(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        writeInteger(UInt8(truncatingIfNeeded: rest))
-    }
-}
-
 /// The fields of a small message.
 private struct WireWriter {
     private(set) var bytes: [UInt8] = []

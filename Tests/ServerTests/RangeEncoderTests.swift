@@ -1,0 +1,140 @@
+import EtcdProto
+import Foundation
+import Keyspace
+import KeyspaceDoubles
+import NIOCore
+import Server
+import SwiftProtobuf
+import TestKit
+import Testing
+
+/// Spliced range responses, compared with what SwiftProtobuf encodes.
+@Suite struct RangeEncoderTests {
+    private let keyspace: Keyspace
+    private let header = ResponseHeader.with {
+        $0.clusterID = .max
+        $0.memberID = 7
+        $0.raftTerm = 300
+    }
+
+    /// Keys `k10` to `k69`, with values of every length prefix; some are leased or deleted.
+    init() throws {
+        let backend = MemoryBackend()
+        keyspace = try Keyspace(backend: backend)
+        apply {
+            $0.leaseGrant.id = 900
+            $0.leaseGrant.ttl = 60
+        }
+        let sizes = [0, 1, 127, 128, 17_000]
+        for number in 0..<90 {
+            put("k\(10 + number % 60)", size: sizes[number % 5], lease: number % 3 == 0 ? 900 : 0)
+            if number % 13 == 12 { apply { $0.deleteRange.key = Data("k\(number)".utf8) } }
+            if number == 50, let batch = keyspace.sealBatch() {
+                try backend.commit(batch)
+                keyspace.committed(batch.number)
+            }
+        }
+    }
+
+    private func apply(_ fill: (inout InternalRaftRequest) -> Void) {
+        var request = InternalRaftRequest()
+        fill(&request)
+        _ = keyspace.apply(request, index: keyspace.consistentIndex + 1, term: 2)
+    }
+
+    private func put(_ key: String, size: Int, lease: Int64 = 0) {
+        apply {
+            $0.put.key = Data(key.utf8)
+            $0.put.value = Data(repeating: 0x2A, count: size)
+            $0.put.lease = lease
+        }
+    }
+
+    private func plain(_ request: RangeRequest) throws -> [UInt8] {
+        var response = try keyspace.range(request)
+        response.header = header
+        response.header.revision = keyspace.revision
+        return try response.serializedBytes()
+    }
+
+    private func finish(_ encoder: RangeEncoder, between: () -> Void = {}) throws -> [UInt8] {
+        while true {
+            switch try encoder.step(keys: 7, bytes: 20_000) {
+            case .unfinished: between()
+            case .finished(let message): return Array(message.readableBytesView)
+            case .tooLarge: return []
+            }
+        }
+    }
+
+    private func randomRequest(_ random: inout Generator) -> RangeRequest {
+        var request = RangeRequest()
+        request.key = Data("k\(10 + random.below(70))".utf8)
+        request.revision = random.chance(0.5) ? 0 : Int64(1 + random.below(90))
+        request.limit = random.pick([0, 0, -1, 1, 5, 40, Int64.max])
+        request.keysOnly = random.chance(0.4)
+        request.countOnly = random.chance(0.1)
+        request.sortOrder = random.pick([.none, .none, .ascend, .descend])
+        request.sortTarget = random.pick([.key, .key, .key, .mod, .value])
+        if random.chance(0.1) { request.minModRevision = 40 }
+        return request
+    }
+
+    private var everything: RangeRequest {
+        .with {
+            $0.key = Data([0])
+            $0.rangeEnd = Data([0])
+        }
+    }
+
+    @Test(arguments: Seed.batch(4))
+    func `a range has the bytes of the plain encoding, despite later puts`(seed: Seed) throws {
+        var random = seed.generator()
+        for _ in 0..<60 {
+            var request = randomRequest(&random)
+            request.rangeEnd = random.chance(0.5) ? Data([0]) : Data("k55".utf8)
+            let encoder = try RangeEncoder(request, keyspace, header: header)
+            let wanted = try plain(request)
+            let encoded = try finish(encoder) { put("k\(10 + random.below(70))", size: 3) }
+            let isEqual = encoded == wanted
+            #expect(isEqual, "\(request)")
+        }
+    }
+
+    @Test(arguments: Seed.batch(4))
+    func `a single key has the bytes of the plain encoding`(seed: Seed) throws {
+        var random = seed.generator()
+        for _ in 0..<100 {
+            let request = randomRequest(&random)
+            let message = try RangeEncoder.get(request, keyspace, header: header)
+            let wanted = try plain(request)
+            let isEqual = Array(message.readableBytesView) == wanted
+            #expect(isEqual, "\(request)")
+        }
+    }
+
+    @Test func `a step ends when its bytes are used up`() throws {
+        let count = try keyspace.range(everything).count
+        let encoder = try RangeEncoder(everything, keyspace, header: header)
+        var steps: Int64 = 1
+        while case .unfinished = try encoder.step(keys: .max, bytes: 1) { steps += 1 }
+        #expect(steps == count)
+    }
+
+    @Test func `a compaction restarts a range, or fails one that named a revision`() throws {
+        var named = everything
+        named.revision = keyspace.revision
+        let newest = try RangeEncoder(everything, keyspace, header: header)
+        let older = try RangeEncoder(named, keyspace, header: header)
+        _ = try newest.step(keys: 5, bytes: .max)
+        _ = try older.step(keys: 5, bytes: .max)
+        put("k10", size: 9)
+        let revision = keyspace.revision
+        apply { $0.compaction.revision = revision }
+        #expect(throws: EtcdError.compacted) { try older.step(keys: 5, bytes: .max) }
+        let encoded = try finish(newest)
+        let wanted = try plain(everything)
+        let isEqual = encoded == wanted
+        #expect(isEqual)
+    }
+}
