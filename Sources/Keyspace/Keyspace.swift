@@ -16,6 +16,7 @@ package final class Keyspace {
     var buckets: SmallBuckets
     var pending = PendingWrites()
     var compaction: Compaction?
+    var rangeCounts = RangeCounts()
     package var counters = KeyspaceCounters()
     /// Keys and rows that one step of a compaction looks at, at least 1.
     package var compactionBatchLimit = 1_000

@@ -15,8 +15,10 @@ package struct RangeScan {
     private let wanted: Int
     /// The keys that have not been visited.
     private var rest: KeyRange?
-    /// All keys of the range; nil where they are counted on the way.
+    /// All keys of the range, plus those of `surplus`; nil where they are counted on the way.
     private var known: Int?
+    /// Keys before the range that a remembered count includes, and that are still to be subtracted.
+    private var surplus: KeyRange?
     private var counted = 0
 
     /// Visits the records of the response to a request that `isAnsweredInKeyOrder`. Fails for a
@@ -45,7 +47,12 @@ package struct RangeScan {
         keysOnly = request.keysOnly
         namesRevision = request.revision > 0
         rest = range
-        known = revision == current ? keyspace.index.liveCount(range) : nil
+        if revision == current {
+            known = keyspace.index.liveCount(range)
+        } else if let earlier = keyspace.rangeCounts.closest(containing: range, at: revision) {
+            known = earlier.count
+            surplus = KeyRange(from: earlier.range.from, end: .below(range.from))
+        }
     }
 
     /// All keys of the range, once the scan has finished.
@@ -88,6 +95,18 @@ package struct RangeScan {
         guard revision >= keyspace.compactRevision else { throw .compacted }
         var keysLeft = keys
         var bytesLeft = bytes
+        if let earlier = surplus, let total = known {
+            var found = 0
+            let next = keyspace.index.consume(earlier) { history in
+                guard keysLeft > 0 else { return false }
+                keysLeft -= 1
+                if history.revision(at: revision) != nil { found += 1 }
+                return true
+            }
+            known = total - found
+            surplus = next
+            guard next == nil else { return false }
+        }
         if let unvisited = rest, !isComplete {
             let next = keyspace.index.consume(unvisited) { history in
                 guard keysLeft > 0, bytesLeft > 0, !isComplete else { return false }
@@ -104,6 +123,10 @@ package struct RangeScan {
             rest = next
         }
         guard rest == nil || isComplete else { return false }
+        // The revision of an open transaction may still change, or be rolled back.
+        if hasMore, revision <= keyspace.revision {
+            keyspace.rangeCounts.remember(count, of: range, at: revision)
+        }
         return true
     }
 
