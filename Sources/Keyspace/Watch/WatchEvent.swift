@@ -44,6 +44,10 @@ package struct WatchEvents: Sendable {
     package let number: UInt64
     let size: Int
 
+    var firstRevision: Int64 { list[0].revision.main }
+    var lastRevision: Int64 { list[list.count - 1].revision.main }
+
+    /// - Parameter list: Not empty.
     init(_ list: [WatchEvent], number: UInt64) {
         self.list = list
         self.number = number

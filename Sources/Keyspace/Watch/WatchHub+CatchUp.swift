@@ -28,7 +28,7 @@ extension WatchHub {
                     let events = set.selection(for: watcher, keyspace, &eventsNumber)
                 else { continue }
                 if hasRoom(watcher.stream) {
-                    tell(watcher, events)
+                    tell(watcher, events, revision: revision)
                 } else {
                     dequeue(watcher)
                     stall(watcher)

@@ -1,36 +1,55 @@
 /// What happens.
 extension WatchHub {
-    /// One transaction has been applied.
+    /// Transactions have been applied. A watcher gets their events in as few replies as
+    /// `Limits.batchBytes` allows, as in etcd when it catches up.
     ///
     /// - Parameters:
-    ///   - changes: All it did, in order; none for one that changed nothing.
-    ///   - keyspace: After it, or later.
-    package func publish(_ changes: [Change], _ keyspace: Keyspace) {
-        guard let main = changes.first?.revision.main else { return }
-        guard main == revision + 1 else {
-            fatalError("revision \(main) is published after \(revision)")
-        }
-        revision = main
-        guard watcherCount > 0 else { return }
-        for change in changes { note(change) }
-        for set in concerned {
-            // From the end on, since one that has to wait leaves its place to the last.
-            for position in set.synced.indices.reversed() {
-                let watcher = set.synced[position]
-                guard watcher.next <= main,
-                    let events = set.selection(for: watcher, keyspace, &eventsNumber)
-                else { continue }
-                if hasRoom(watcher.stream) {
-                    tell(watcher, events)
-                } else {
-                    watcher.next = main
-                    set.removeSynced(watcher)
-                    stall(watcher)
-                }
+    ///   - transactions: What each did, in order; nothing for one that changed nothing.
+    ///   - keyspace: After them, or later.
+    package func publish(_ transactions: [[Change]], _ keyspace: Keyspace) {
+        for changes in transactions {
+            guard let main = changes.first?.revision.main else { continue }
+            guard main == revision + 1 else {
+                fatalError("revision \(main) is published after \(revision)")
             }
+            revision = main
+            guard watcherCount > 0 else { continue }
+            for change in changes { note(change) }
+        }
+        for set in concerned {
+            while sendNextBatch(of: set, keyspace) {}
             set.clearEvents()
         }
         concerned.removeAll(keepingCapacity: true)
+    }
+
+    /// Gives each synced watcher one reply, so that watchers with equal options share its events.
+    /// Returns whether events may be left for any of them.
+    private func sendNextBatch(of set: WatcherSet, _ keyspace: Keyspace) -> Bool {
+        guard let newest = set.events.last?.revision.main else { return false }
+        var hasMore = false
+        // From the end on, since one that has to wait leaves its place to the last.
+        for position in set.synced.indices.reversed() {
+            let watcher = set.synced[position]
+            let events = set.selection(
+                for: watcher,
+                keyspace,
+                &eventsNumber,
+                mostBytes: limits.batchBytes
+            )
+            guard let events else { continue }
+            guard hasRoom(watcher.stream) else {
+                watcher.next = events.firstRevision
+                set.removeSynced(watcher)
+                stall(watcher)
+                continue
+            }
+            // The header is the one that etcd sends with the last of these revisions.
+            tell(watcher, events, revision: events.lastRevision)
+            watcher.next = events.lastRevision + 1
+            if watcher.next <= newest { hasMore = true }
+        }
+        return hasMore
     }
 
     private func note(_ change: Change) {
@@ -52,7 +71,7 @@ extension WatchHub {
         set.note(event)
     }
 
-    func tell(_ watcher: Watcher, _ events: WatchEvents) {
+    func tell(_ watcher: Watcher, _ events: WatchEvents, revision: Int64) {
         reply(
             watcher.stream,
             watcher.id,

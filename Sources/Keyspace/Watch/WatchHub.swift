@@ -32,7 +32,7 @@ package final class WatchHub {
     var catchingUp: [Watcher] = []
     /// Where the next slice of history begins at the earliest; see `catchUp`.
     var sweep: Int64 = 0
-    /// The sets of watchers that the transaction or slice at hand concerns.
+    /// The sets of watchers that the transactions or the slice at hand concern.
     var concerned: [WatcherSet] = []
     var eventsNumber: UInt64 = 0
     private(set) var eventCount = 0
@@ -47,6 +47,9 @@ package final class WatchHub {
         package var allBytes = 256 << 20
         /// Rows of one slice of history, which is not cut within a revision.
         package var sliceRows = 1_000
+        /// Bytes after which a reply to a synced watcher takes no further revision. It is far below
+        /// the 4 MiB that many clients accept.
+        package var batchBytes = 64 << 10
 
         package init() {}
     }

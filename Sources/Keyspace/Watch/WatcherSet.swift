@@ -5,7 +5,7 @@ final class WatcherSet {
     var count = 0
     private(set) var synced: [Watcher] = []
     private(set) var catchingUp: [Watcher] = []
-    /// What the transaction, or the slice of history, at hand did to its keys.
+    /// What the transactions, or the slice of history, at hand did to its keys.
     private(set) var events: [WatchEvent] = []
     private var selections: [(Selection, WatchEvents?)] = []
 
@@ -62,13 +62,26 @@ final class WatcherSet {
     }
 
     /// What a watcher is to be given of the events, from its position on; nil for nothing.
-    func selection(for watcher: Watcher, _ keyspace: Keyspace, _ number: inout UInt64)
-        -> WatchEvents?
-    {
+    ///
+    /// - Parameter mostBytes: The selection ends with the revision that reaches this size. It must
+    ///   not change until the events are cleared.
+    func selection(
+        for watcher: Watcher,
+        _ keyspace: Keyspace,
+        _ number: inout UInt64,
+        mostBytes: Int = .max
+    ) -> WatchEvents? {
         let key = Selection(first: firstEvent(from: watcher.next), content: watcher.options.content)
+        guard key.first < events.count else { return nil }
         if let known = selections.first(where: { $0.0 == key }) { return known.1 }
-        var list = events[key.first...].filter(key.content.admits)
-        if key.content.contains(.previous) { list = list.map { $0.withPrevious(in: keyspace) } }
+        var list: [WatchEvent] = []
+        var size = 0
+        for event in events[key.first...] where key.content.admits(event) {
+            if size >= mostBytes, event.revision.main != list.last?.revision.main { break }
+            let told = key.content.contains(.previous) ? event.withPrevious(in: keyspace) : event
+            list.append(told)
+            size += told.size
+        }
         var selected: WatchEvents?
         if !list.isEmpty {
             number += 1

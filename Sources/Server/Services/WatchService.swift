@@ -45,8 +45,7 @@ final class WatchService {
     // MARK: The member
 
     private func publish(_ transactions: [[Change]]) {
-        let keyspace = calls.member.keyspace
-        for changes in transactions { hub.publish(changes, keyspace) }
+        hub.publish(transactions, calls.member.keyspace)
         send()
     }
 

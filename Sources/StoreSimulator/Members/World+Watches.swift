@@ -59,7 +59,7 @@ extension World {
     /// The member has applied transactions.
     func publish(_ transactions: [[Change]], _ member: Member, _ index: Int) {
         guard let post = machines[index].watches else { return }
-        for changes in transactions { post.hub.publish(changes, member.keyspace) }
+        post.hub.publish(transactions, member.keyspace)
         sendReplies(index)
     }
 

@@ -22,7 +22,7 @@ import Testing
 
         mutating func apply(_ change: (inout Driver) -> Outcome) {
             let outcome = change(&driver)
-            hub.publish(outcome.changes, driver.keyspace)
+            hub.publish([outcome.changes], driver.keyspace)
         }
 
         mutating func put(_ keys: String...) {
@@ -83,6 +83,40 @@ import Testing
             world.replies() == [
                 "0 @2: created", "1 @2: created", "0 @3: put a 3.0", "1 @3: put a 3.0",
                 "1 @4: put b 4.0", "0 @6: del a 6.0", "1 @6: del a 6.0, del b 6.1",
+            ]
+        )
+    }
+
+    @Test func `transactions that are published together share a reply`() throws {
+        var world = try World()
+        world.watch("a")
+        world.watch("b")
+        world.watch("a") { $0.startRevision = 4 }
+        _ = world.replies()
+        let keys = ["a", "b", "a", "c"]
+        let transactions = keys.map { world.driver.put($0).changes }
+        world.hub.publish(transactions, world.driver.keyspace)
+        #expect(
+            world.replies() == ["2 @4: put a 4.0", "0 @4: put a 2.0, put a 4.0", "1 @3: put b 3.0"]
+        )
+    }
+
+    @Test func `previous values count toward the size of a shared reply`() throws {
+        var limits = WatchHub.Limits()
+        limits.batchBytes = 1_000
+        var world = try World(limits: limits)
+        let keys = ["a", "b", "c"]
+        for key in keys { world.apply { $0.put(key, String(repeating: "x", count: 600)) } }
+        world.watch("a") {
+            $0.rangeEnd = bytes("z")
+            $0.prevKv = true
+        }
+        _ = world.replies()
+        let transactions = keys.map { world.driver.delete($0).changes }
+        world.hub.publish(transactions, world.driver.keyspace)
+        #expect(
+            world.replies() == [
+                "0 @6: del a 5.0 (was 2), del b 6.0 (was 3)", "0 @7: del c 7.0 (was 4)",
             ]
         )
     }
@@ -383,7 +417,7 @@ import Testing
             world.hub.queued(0, on: world.stream)
             let outcomes = (0..<20_000).map { world.driver.put("key\($0 % 100)") }
             let start = ContinuousClock.now
-            for outcome in outcomes { world.hub.publish(outcome.changes, world.driver.keyspace) }
+            for outcome in outcomes { world.hub.publish([outcome.changes], world.driver.keyspace) }
             let time = ContinuousClock.now - start
             #expect(world.hub.takeReplies().isEmpty)
             return Double(time.components.attoseconds) / 1e18 / 20_000

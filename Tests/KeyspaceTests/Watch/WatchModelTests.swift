@@ -40,6 +40,7 @@ import Testing
             limits.streamBytes = random.pick([300, 2_000, 20_000])
             limits.allBytes = random.pick([1_000, 1 << 20])
             limits.sliceRows = random.pick([1, 7, 50])
+            limits.batchBytes = random.pick([1, 100, 1 << 16])
             hub = WatchHub(revision: driver.keyspace.revision, limits: limits)
         }
 
@@ -47,7 +48,7 @@ import Testing
             requests.revision = model.revision
             requests.compacted = model.compacted
             switch random.below(40) {
-            case 0...9: try publish(change())
+            case 0...9: publishChanges()
             case 10: compact()
             case 11, 12: try driver.flush()
             case 13: driver.seal()
@@ -69,8 +70,10 @@ import Testing
             mutating get { streams.isEmpty ? nil : random.pick(streams) }
         }
 
-        private mutating func publish(_ outcome: Outcome) throws {
-            hub.publish(outcome.changes, driver.keyspace)
+        private mutating func publishChanges() {
+            var transactions: [[Change]] = []
+            for _ in 0..<random.pick([1, 1, 1, 3]) { transactions.append(change().changes) }
+            hub.publish(transactions, driver.keyspace)
         }
 
         private mutating func change() -> Outcome {
