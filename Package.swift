@@ -37,6 +37,7 @@ let package = Package(
     targets: [
         // Level 0: values in, values out.
         .target(name: "Chance"),
+        .target(name: "CChecksum"),
         .target(name: "Checksum"),
         .target(name: "EditDistance"),
         .target(name: "Hex"),

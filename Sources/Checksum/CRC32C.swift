@@ -1,8 +1,10 @@
+private import CChecksum
+
 /// The Castagnoli checksum (RFC 3720, appendix B.4), which etcd rolls over its log and answers
 /// `HashKV` with: the state after some bytes is their checksum, and feeding more continues it.
 ///
-/// Sixteen bytes at a time by table look-up ("slicing"), since the processor's own instruction
-/// cannot be reached without C.
+/// Uses the processor's instruction where there is one, and otherwise looks up sixteen bytes at a
+/// time in tables ("slicing").
 package struct CRC32C: Hashable, Sendable {
     /// The checksum of everything fed so far; 0 of nothing.
     package private(set) var value: UInt32
@@ -19,6 +21,17 @@ package struct CRC32C: Hashable, Sendable {
 
     /// Feeds bytes where they lie.
     package mutating func update(_ bytes: Span<UInt8>) {
+        guard Self.hasInstruction else { return updateByTable(bytes) }
+        let start = value
+        value = unsafe bytes.withUnsafeBytes { buffer in
+            unsafe cchecksum_crc32c(start, buffer.baseAddress, buffer.count)
+        }
+    }
+
+    private static let hasInstruction: Bool = cchecksum_has_crc32c()
+
+    /// The fallback of `update`, which tests call on every processor.
+    package mutating func updateByTable(_ bytes: Span<UInt8>) {
         let start = value
         value = unsafe bytes.withUnsafeBytes { unsafe Self.roll(start, $0) }
     }

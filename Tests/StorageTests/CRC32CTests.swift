@@ -26,6 +26,19 @@ import Testing
         #expect(pieces.value == naive(bytes))
     }
 
+    @Test func `the instruction and the tables agree at every alignment and length`() {
+        let bytes: [UInt8] = (0..<80).map { UInt8(truncatingIfNeeded: $0 * 151) }
+        for start in 0..<8 {
+            for end in start...bytes.count {
+                var fast = CRC32C(0xDEAD_BEEF)
+                var table = fast
+                fast.update(bytes.span.extracting(start..<end))
+                table.updateByTable(bytes.span.extracting(start..<end))
+                #expect(fast == table, "\(start)..<\(end)")
+            }
+        }
+    }
+
     private func checksum(_ bytes: [UInt8]) -> UInt32 {
         var crc = CRC32C()
         crc.update(bytes)
