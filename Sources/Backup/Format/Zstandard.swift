@@ -10,6 +10,8 @@ final class Compressor {
         guard let context = unsafe ZSTD_createCCtx() else { fatalError("cannot initialize zstd") }
         unsafe self.context = context
         _ = unsafe ZSTD_CCtx_setParameter(context, ZSTD_c_checksumFlag, 1)
+        // The default level saves little more space, and takes several times as long.
+        _ = unsafe ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, 1)
     }
 
     deinit { unsafe ZSTD_freeCCtx(context) }
@@ -51,7 +53,7 @@ final class Decompressor: PieceDecoder {
     /// A frame has come to its end, and no other has begun.
     private(set) var isComplete = false
 
-    /// - Parameter windowLog: Limits memory to this power of two. Our own frames need 2 MiB.
+    /// - Parameter windowLog: Limits memory to this power of two. Our frames need at most 2 MiB.
     init(windowLog: Int32 = 24) {
         guard let context = unsafe ZSTD_createDCtx() else { fatalError("cannot initialize zstd") }
         unsafe self.context = context
