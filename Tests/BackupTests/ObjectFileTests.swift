@@ -103,7 +103,7 @@ import Testing
         defer { folder.remove() }
         let real = FileDisk()
         let source = try real.open("\(folder.path)/plain", .create)
-        try source.write([UInt8](repeating: 9, count: 300_000), at: 0)
+        try source.write([UInt8](repeating: 9, count: 3_000_000), at: 0)
         let object = try real.open("\(folder.path)/object.zst", .create)
         _ = try ObjectFile.encode(source, to: object, .none, context: "")
         #expect(try object.size() < 1000)

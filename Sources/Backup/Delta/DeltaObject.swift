@@ -94,8 +94,8 @@ package struct DeltaObject: Hashable, Sendable {
 
     /// Compresses its content, and seals it if there is a key.
     package func pack(_ content: [UInt8], _ ring: KeyRing, of cluster: ClusterName) -> [UInt8] {
-        let compressor = Compressor()
-        let packed = compressor.add(content) + compressor.finish()
+        var packed: [UInt8] = []
+        Compressor().add(content, isLast: true) { piece in packed.append(contentsOf: piece) }
         guard isSealed, let key = ring.keys.first else { return packed }
         return seal(packed, key, of: cluster)
     }

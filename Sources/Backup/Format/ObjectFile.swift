@@ -20,6 +20,8 @@ package enum ObjectFile {
     }
 
     private static let piece = 1 << 20
+    /// Not one per core, because the memory of a backup must not depend on the machine.
+    private static let workers: Int32 = 2
 
     /// Writes a snapshot as it will be stored.
     ///
@@ -35,7 +37,7 @@ package enum ObjectFile {
         context: String,
         known: Sum? = nil
     ) throws(StoreError) -> (snapshot: Sum, object: Sum) {
-        let compressor = Compressor()
+        let compressor = Compressor(workers: workers)
         var sealer = ring.keys.first.map { Sealer($0, context: context) }
         var (snapshotHash, objectHash) = (SHA256(), SHA256())
         var (read, written): (Int64, Int64) = (0, 0)
@@ -48,8 +50,9 @@ package enum ObjectFile {
             if let sealer { try write(sealer.header) }
             while true {
                 let bytes = try snapshot.read(at: read, count: piece)
-                let packed = bytes.isEmpty ? compressor.finish() : compressor.add(bytes)
-                try write(sealer?.add(packed) ?? packed)
+                try compressor.add(bytes, isLast: bytes.isEmpty) { packed throws(DiskError) in
+                    try write(sealer?.add(packed) ?? packed)
+                }
                 if bytes.isEmpty { break }
                 if known == nil { snapshotHash.update(data: bytes) }
                 read += Int64(bytes.count)

@@ -6,42 +6,56 @@ private import CZstd
 final class Compressor {
     private let context: OpaquePointer
 
-    init() {
+    /// - Parameter workers: Threads that compress beside the caller. Each costs a few MiB.
+    init(workers: Int32 = 0) {
         guard let context = unsafe ZSTD_createCCtx() else { fatalError("cannot initialize zstd") }
         unsafe self.context = context
         _ = unsafe ZSTD_CCtx_setParameter(context, ZSTD_c_checksumFlag, 1)
         // The default level saves little more space, and takes several times as long.
         _ = unsafe ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, 1)
+        // A libzstd without threads rejects these two, and compresses on the caller's thread.
+        _ = unsafe ZSTD_CCtx_setParameter(context, ZSTD_c_nbWorkers, workers)
+        _ = unsafe ZSTD_CCtx_setParameter(context, ZSTD_c_jobSize, 1 << 19)
     }
 
     deinit { unsafe ZSTD_freeCCtx(context) }
 
-    func add(_ bytes: [UInt8]) -> [UInt8] { compress(bytes, ZSTD_e_continue) }
-
-    /// What is left; nothing may follow.
-    func finish() -> [UInt8] { compress([], ZSTD_e_end) }
-
-    private func compress(_ bytes: [UInt8], _ directive: ZSTD_EndDirective) -> [UInt8] {
-        var result: [UInt8] = []
+    /// Emits what is ready, in pieces of about 128 KiB.
+    ///
+    /// - Parameter isLast: Ends the frame; nothing may follow.
+    func add<Failure: Error>(
+        _ bytes: [UInt8],
+        isLast: Bool,
+        _ emit: ([UInt8]) throws(Failure) -> Void
+    ) throws(Failure) {
+        let directive = isLast ? ZSTD_e_end : ZSTD_e_continue
+        var position = 0
         var room = [UInt8](repeating: 0, count: ZSTD_CStreamOutSize())
-        return unsafe bytes.withUnsafeBytes { source in
-            var input = unsafe ZSTD_inBuffer(src: source.baseAddress, size: source.count, pos: 0)
-            while true {
-                let left = unsafe room.withUnsafeMutableBytes { target in
+        while true {
+            var count = 0
+            let left = unsafe bytes.withUnsafeBytes { source in
+                unsafe room.withUnsafeMutableBytes { target in
+                    var input = unsafe ZSTD_inBuffer(
+                        src: source.baseAddress,
+                        size: source.count,
+                        pos: position
+                    )
                     var output = unsafe ZSTD_outBuffer(
                         dst: target.baseAddress,
                         size: target.count,
                         pos: 0
                     )
                     let left = unsafe ZSTD_compressStream2(context, &output, &input, directive)
-                    unsafe result.append(contentsOf: target[..<output.pos])
+                    unsafe position = input.pos
+                    unsafe count = output.pos
                     return left
                 }
-                // Its memory is its own, so that only a mistake of ours is left.
-                if ZSTD_isError(left) != 0 { fatalError("zstd: \(errorName(left))") }
-                let isDone = unsafe directive == ZSTD_e_end ? left == 0 : input.pos == input.size
-                if isDone { return result }
             }
+            // No input can cause an error: only a lack of memory or threads, or a bug.
+            if ZSTD_isError(left) != 0 { fatalError("zstd: \(errorName(left))") }
+            if count > 0 { try emit(Array(room[..<count])) }
+            let isDone = isLast ? left == 0 : position == bytes.count
+            if isDone { return }
         }
     }
 }
