@@ -325,7 +325,10 @@ package struct BackupJob: Sendable {
         {
             let path = "\(directory.spool)/\(backup.name).object"
             let object = try onDisk { () throws(DiskError) in try disk.open(path, .read) }
-            return (backup, object)
+            // The spool is not synced, so a power loss may have damaged it.
+            let isIntact = try onDisk { () throws(DiskError) in try object.matches(backup.object) }
+            if isIntact { return (backup, object) }
+            object.close()
         }
         try clean()
         return nil
@@ -406,7 +409,6 @@ package struct BackupJob: Sendable {
         let log = LogDirectory(of: directory).observation()
         if log?.isAstray == true, log?.incarnation == record.incarnation { backup.isAstray = true }
         try onDisk { [backup] () throws(DiskError) in
-            try object.sync()
             try directory.disk.remove(path)
             try directory.disk.replace(
                 directory.spool + "/backup.json",

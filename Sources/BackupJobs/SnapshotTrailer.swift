@@ -26,7 +26,7 @@ enum SnapshotTrailer {
                 try isRight
                     ? true
                     : file.read(at: size - bytes, count: Int(bytes))
-                        .elementsEqual(sum(of: file, size - bytes))
+                        .elementsEqual(file.sha256(ofFirst: size - bytes))
             else {
                 throw DiskError(
                     .other,
@@ -53,23 +53,8 @@ enum SnapshotTrailer {
     static func add(to file: any DiskFile) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             let size = try file.size()
-            try file.write(Array(try sum(of: file, size)), at: size)
+            try file.write(Array(try file.sha256(ofFirst: size)), at: size)
             try file.sync()
         }
-    }
-
-    private static func sum(
-        of file: any DiskFile,
-        _ size: Int64
-    ) throws(DiskError) -> SHA256.Digest {
-        var hash = SHA256()
-        var offset: Int64 = 0
-        while offset < size {
-            let piece = try file.read(at: offset, count: Int(min(1 << 20, size - offset)))
-            if piece.isEmpty { break }
-            hash.update(data: piece)
-            offset += Int64(piece.count)
-        }
-        return hash.finalize()
     }
 }

@@ -21,7 +21,7 @@ import Testing
         /// Where there is a pipe, whoever reads a snapshot waits for a line from it.
         let gate: String
         private let folder: TemporaryDirectory
-        private let cluster: ClusterDirectory
+        let cluster: ClusterDirectory
         /// A script in the place of `etcd-member`.
         private let program: String
         let keyFile: String
@@ -320,6 +320,28 @@ import Testing
         let backup = try await desk.job().run(Self.scheduled)
         #expect(packed == [backup.name])
         #expect(try desk.stored() == packed)
+    }
+
+    @Test func `a spooled object that a power loss has damaged is not uploaded`() async throws {
+        try await withMembers(1) { desk in
+            let job = try desk.job { [store = desk.store] word in
+                guard word == "compressing" else { return }
+                try? FileDisk().rename(store, to: store + ".away")
+                try? FileDisk().replace(store, with: [])
+            }
+            await #expect(throws: OperatorError.self) { try await job.run(Self.scheduled) }
+            let packed = try desk.packed()
+            let name = try #require(packed.first)
+            let path = "\(desk.cluster.backups.path)/spool/\(name).object"
+            let object = try FileDisk().open(path, .write)
+            try object.write([UInt8](repeating: 0, count: 4), at: 0)
+            object.close()
+            try FileDisk().remove(desk.store)
+            try FileDisk().rename(desk.store + ".away", to: desk.store)
+            let backup = try await desk.job().run(Self.scheduled)
+            #expect(backup.name != name)
+            #expect(try desk.stored() == [backup.name])
+        }
     }
 
     @Test func `a failure to prune is a warning until pruning succeeds`() async throws {

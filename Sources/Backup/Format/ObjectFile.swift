@@ -23,7 +23,7 @@ package enum ObjectFile {
     /// Not one per core, because the memory of a backup must not depend on the machine.
     private static let workers: Int32 = 2
 
-    /// Writes a snapshot as it will be stored.
+    /// Writes a snapshot as it will be stored. The object is not synced.
     ///
     /// - Parameters:
     ///   - ring: Its first key seals; none: it is only compressed.
@@ -58,7 +58,6 @@ package enum ObjectFile {
                 read += Int64(bytes.count)
             }
             if let rest = sealer?.finish() { try write(rest) }
-            try object.sync()
         } catch {
             throw StoreError(error)
         }

@@ -1,0 +1,24 @@
+import Backup
+import Crypto
+import Hex
+import Storage
+
+extension DiskFile {
+    func sha256(ofFirst count: Int64) throws(DiskError) -> SHA256.Digest {
+        var hash = SHA256()
+        var offset: Int64 = 0
+        while offset < count {
+            let piece = try read(at: offset, count: Int(min(1 << 20, count - offset)))
+            if piece.isEmpty { break }
+            hash.update(data: piece)
+            offset += Int64(piece.count)
+        }
+        return hash.finalize()
+    }
+
+    /// Whether the file has this size and SHA-256.
+    func matches(_ sum: ObjectFile.Sum) throws(DiskError) -> Bool {
+        guard try size() == sum.size else { return false }
+        return hexadecimal(try sha256(ofFirst: sum.size)) == sum.sha256
+    }
+}
