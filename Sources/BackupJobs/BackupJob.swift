@@ -276,7 +276,8 @@ package struct BackupJob: Sendable {
             incarnation: saved.incarnation,
             name: backup
         )
-        let sums = try pack(snapshot, to: object, ring, context: context)
+        let sums = try Packing(snapshot: snapshot, object: object, ring: ring, context: context)
+            .run()
         let manifest = Backup(
             name: backup,
             of: record.cluster,
@@ -364,12 +365,6 @@ package struct BackupJob: Sendable {
             throw OperatorError(.member, what)
         }
         let copied = try await source.copy(to: snapshot, members) { tell($0) }
-        tell("checking the snapshot of \(source.member)")
-        let facts = try await reader.facts(of: path)
-        let witness = try await source.confirm(facts, members)
-        await members.close()
-
-        tell("compressing")
         let object = try onDisk { () throws(DiskError) in
             try directory.disk.open("\(directory.spool)/\(name).object", .create)
         }
@@ -379,7 +374,21 @@ package struct BackupJob: Sendable {
             incarnation: record.incarnation,
             name: name
         )
-        let sums = try pack(snapshot, to: object, ring, context: context, known: copied)
+        tell("checking the snapshot of \(source.member)")
+        let packing = Packing(snapshot: snapshot, object: object, ring: ring, context: context)
+        let (progress, sink) = AsyncStream.makeStream(
+            of: Int64.self,
+            bufferingPolicy: .bufferingNewest(1)
+        )
+        // Not during the copy: the member's own snapshot file may be on this disk until then.
+        async let packed = packing.runOnThread(known: copied, progress: sink)
+        let facts = try await reader.facts(of: path)
+        let witness = try await source.confirm(facts, members)
+        await members.close()
+
+        tell("compressing")
+        for await done in progress { tell("compressing", done, of: copied.size) }
+        let sums = try await packed.get()
         var backup = Backup(
             name: name,
             of: record.cluster,
@@ -421,21 +430,6 @@ package struct BackupJob: Sendable {
     private func checkRoom(for size: Int64) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try directory.disk.checkRoom(for: size, to: "stage a backup in", directory.spool)
-        }
-    }
-
-    /// What goes wrong here is this machine's trouble, and not the store's.
-    private func pack(
-        _ snapshot: any DiskFile,
-        to object: any DiskFile,
-        _ ring: KeyRing,
-        context: String,
-        known: ObjectFile.Sum? = nil
-    ) throws(OperatorError) -> (snapshot: ObjectFile.Sum, object: ObjectFile.Sum) {
-        do throws(StoreError) {
-            return try ObjectFile.encode(snapshot, to: object, ring, context: context, known: known)
-        } catch {
-            throw OperatorError(.state, error.description)
         }
     }
 

@@ -30,12 +30,14 @@ package enum ObjectFile {
     ///   - context: What the object is; needed again to open it.
     ///   - known: The snapshot's sum, from whoever has written it: to find it out takes longer than
     ///     all the rest.
+    ///   - progress: Told how many bytes of the snapshot have been read.
     package static func encode(
         _ snapshot: any DiskFile,
         to object: any DiskFile,
         _ ring: KeyRing,
         context: String,
-        known: Sum? = nil
+        known: Sum? = nil,
+        progress: (Int64) -> Void = { _ in }
     ) throws(StoreError) -> (snapshot: Sum, object: Sum) {
         let compressor = Compressor(workers: workers)
         var sealer = ring.keys.first.map { Sealer($0, context: context) }
@@ -56,6 +58,7 @@ package enum ObjectFile {
                 if bytes.isEmpty { break }
                 if known == nil { snapshotHash.update(data: bytes) }
                 read += Int64(bytes.count)
+                progress(read)
             }
             if let rest = sealer?.finish() { try write(rest) }
         } catch {
