@@ -76,6 +76,7 @@ struct BackupSource: Sendable {
         _ members: EtcdMembers
     ) async throws(OperatorError) -> String? {
         let revision = copy.hashRevision
+        async let first = witnessHash(at: revision, of: witnesses.first?.url, members)
         let own: HashComparison.Answer
         do throws(MemberError) {
             own = try await members.hash(at: revision, of: url)
@@ -90,9 +91,11 @@ struct BackupSource: Sendable {
                     + "revision \(revision)"
             )
         }
-        for witness in witnesses {
+        let firstAnswer = await first
+        for (index, witness) in witnesses.enumerated() {
+            var answer = firstAnswer
+            if index > 0 { answer = await witnessHash(at: revision, of: witness.url, members) }
             // One that cannot answer now leaves it to the next.
-            let answer = try? await members.hash(at: revision, of: witness.url)
             guard let other = answer, other.compactRevision == own.compactRevision else { continue }
             guard other.hash == own.hash else {
                 throw OperatorError(
@@ -104,6 +107,16 @@ struct BackupSource: Sendable {
             return witness.name
         }
         return nil
+    }
+
+    /// Nil if there is no such member, or it does not answer.
+    private func witnessHash(
+        at revision: Int64,
+        of url: String?,
+        _ members: EtcdMembers
+    ) async -> HashComparison.Answer? {
+        guard let url else { return nil }
+        return try? await members.hash(at: revision, of: url)
     }
 }
 
