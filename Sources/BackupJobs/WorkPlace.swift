@@ -48,7 +48,7 @@ package struct WorkPlace: Sendable {
     }
 
     func tell(_ progress: String) {
-        // It is only shown.
-        try? disk.replace(path + "/progress", with: Array(progress.utf8))
+        // It is only shown, and a sync would stall the work behind its own large writes.
+        try? disk.replace(path + "/progress", with: Array(progress.utf8), isDurable: false)
     }
 }

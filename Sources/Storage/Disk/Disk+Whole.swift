@@ -13,10 +13,13 @@ extension Disk {
     /// Puts a new content at `path` so that a reader, also after a power loss, finds the old or the
     /// new whole. Durable when it returns. One writer at a time per path: the content goes through
     /// `<path>.tmp`, and one left over from a crash is written over.
+    ///
+    /// - Parameter isDurable: False skips the syncs: a power loss may then leave any content.
     package func replace(
         _ path: String,
         with bytes: [UInt8],
-        permissions: UInt16 = 0o600
+        permissions: UInt16 = 0o600,
+        isDurable: Bool = true
     ) throws(DiskError) {
         let temporary = path + ".tmp"
         if try status(temporary) != nil {
@@ -25,9 +28,9 @@ extension Disk {
         let file = try open(temporary, .create, permissions: permissions)
         defer { file.close() }
         try file.write(bytes, at: 0)
-        try file.sync()
+        if isDurable { try file.sync() }
         try rename(temporary, to: path)
-        try syncDirectory(Path.parent(of: path))
+        if isDurable { try syncDirectory(Path.parent(of: path)) }
     }
 
     /// Whether both paths lead to one existing file or directory.
