@@ -4,7 +4,7 @@ package import Keyspace
 
 /// A backend on LMDB: `data.mdb` and `lock.mdb` in a directory, one named table per bucket.
 ///
-/// Every commit is synced (never `MDB_NOSYNC`), the map has a fixed size, and one read
+/// Every commit is synced (but see `suspendSyncs`), the map has a fixed size, and one read
 /// transaction serves all reads until it is renewed. Rows of the `key` bucket are written with
 /// `MDB_APPEND`, since revisions only grow.
 ///
@@ -86,6 +86,22 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
             throw error
         }
         try unsafe LMDBEnvironment.check(mdb_txn_commit(transaction), "commit", path)
+    }
+
+    /// Stops syncing commits, for a store that is discarded after a crash: a power loss before
+    /// `resumeSyncs` may corrupt it.
+    package func suspendSyncs() throws(BackendError) {
+        let environment = try checkOpen("suspend syncs")
+        let code = unsafe mdb_env_set_flags(environment.pointer, UInt32(MDB_NOSYNC), 1)
+        try LMDBEnvironment.check(code, "suspend syncs", path)
+    }
+
+    /// Makes all commits so far durable, and syncs each later one.
+    package func resumeSyncs() throws(BackendError) {
+        let environment = try checkOpen("resume syncs")
+        let code = unsafe mdb_env_set_flags(environment.pointer, UInt32(MDB_NOSYNC), 0)
+        try LMDBEnvironment.check(code, "resume syncs", path)
+        try unsafe LMDBEnvironment.check(mdb_env_sync(environment.pointer, 1), "sync", path)
     }
 
     private func put(

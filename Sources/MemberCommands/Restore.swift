@@ -193,12 +193,13 @@ struct Restore {
     ) throws(Fatal) -> SnapshotSummary {
         let size = try onDisk { () throws(DiskError) in try file.size() }
         let mapSize = max(Quota.mapSize(configured: 0), Int(clamping: size) * 2)
-        let store = StoreDirectories(in: work + "/member", on: call.disk) {
-            directory throws(BackendError) in
-            try LMDBBackend(directory: directory, mapSize: mapSize)
+        let store = work + "/member/store"
+        try onDisk { () throws(DiskError) in try call.disk.createDirectory(store) }
+        let backend = try inBackend { () throws(BackendError) in
+            try LMDBBackend(directory: store, mapSize: mapSize)
         }
-        let backend = try starting { () throws(StartError) in try store.open() }
         defer { backend.close() }
+        try inBackend { () throws(BackendError) in try backend.suspendSyncs() }
         let progress = ProgressLine("restoring", of: size)
         defer { progress.end() }
         let summary = try SnapshotCommands.damaged { () throws(SnapshotError) in
@@ -216,6 +217,7 @@ struct Restore {
             )
         }
         if form == .lmdb {
+            try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
             try compare(try? backend.openView(), with: file, upTo: summary.revision)
         } else {
             try UpstreamFiles(disk: call.disk, directory: work + "/member")
@@ -225,7 +227,7 @@ struct Restore {
             try compare(try? SnapshotView(of: database), with: file, upTo: summary.revision)
             // The rows were only gathered there.
             backend.close()
-            try onDisk { () throws(DiskError) in try call.disk.removeAll(work + "/member/store") }
+            try onDisk { () throws(DiskError) in try call.disk.removeAll(store) }
         }
         return summary
     }
@@ -242,11 +244,8 @@ struct Restore {
         let source = try SnapshotCommands.damaged { () throws(SnapshotError) in
             try SnapshotView(of: file)
         }
-        let expected: UInt32
-        do throws(BackendError) {
-            expected = try StoreHash.ofVersions(upTo: revision, in: source)
-        } catch {
-            throw .backend(error)
+        let expected = try inBackend { () throws(BackendError) in
+            try StoreHash.ofVersions(upTo: revision, in: source)
         }
         let found = restored.flatMap { try? StoreHash.ofVersions(upTo: revision, in: $0) }
         guard found == expected else {
@@ -292,6 +291,16 @@ struct Restore {
             return try body()
         } catch {
             throw .disk(error)
+        }
+    }
+
+    private func inBackend<Result>(
+        _ body: () throws(BackendError) -> Result
+    ) throws(Fatal) -> Result {
+        do {
+            return try body()
+        } catch {
+            throw .backend(error)
         }
     }
 

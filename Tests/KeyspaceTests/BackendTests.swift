@@ -94,6 +94,21 @@ import Testing
         }
     }
 
+    @Test func `commits made while syncs were suspended are there after reopening`() throws {
+        let directory = try TemporaryDirectory("keyspace-backend")
+        defer { directory.remove() }
+        let backend = try LMDBBackend(directory: directory.path, mapSize: 1 << 24)
+        try backend.suspendSyncs()
+        try backend.commit(batch(1, records: [(2, "a")]))
+        try backend.commit(batch(2, records: [(3, "b")]))
+        try backend.resumeSyncs()
+        try backend.commit(batch(3, records: [(4, "c")]))
+        backend.close()
+        let reopened = try LMDBBackend(directory: directory.path, mapSize: 1 << 24)
+        defer { reopened.close() }
+        #expect(try rows(reopened, .key) == ["2.0=a", "3.0=b", "4.0=c"])
+    }
+
     @Test(arguments: kinds)
     func `a batch appends, then deletes, then writes in order`(kind: String) throws {
         try withStore(kind) { store in
