@@ -172,6 +172,13 @@ import Testing
         return seen
     }
 
+    @Test func `the status of a running restore names its step`() {
+        let entry = RestoreRecord(id: "back", begun: Orders.now.wall, source: "x", revision: 4)
+        let seen = Self.restoring(.salvaging).with { $0.restores = [entry] }
+        let reported = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(reported.restores?.first?.message == "from x; step 2 of 4: saving the current data")
+    }
+
     @Test(arguments: [Recovery.Phase.stopping, .salvaging, .building, .retiring])
     func `rule 2: an edit of a restore that goes on changes nothing in it`(phase: Recovery.Phase) {
         let seen = Self.restoring(phase)

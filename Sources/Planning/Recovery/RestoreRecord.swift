@@ -206,22 +206,36 @@ extension Observation {
         guard case .read(let record) = record, let restores = record.restores, !restores.isEmpty
         else { return nil }
         return restores.suffix(10).reversed().enumerated().map { place, restore in
-            RestoreStatus(restore, isLast: place == 0)
+            let isRunning = place == 0 && record.recovery?.restore?.id == restore.id
+            let step: Recovery.Phase? = isRunning ? record.recovery?.phase : nil
+            return RestoreStatus(restore, isLast: place == 0, step: step)
         }
     }
 }
 
 extension RestoreStatus {
-    fileprivate init(_ restore: RestoreRecord, isLast: Bool) {
+    fileprivate init(_ restore: RestoreRecord, isLast: Bool, step: Recovery.Phase?) {
         let isOver = restore.isDone && !(isLast && restore.awaitsService)
+        let progress: String = step.map { "; \($0.restoreProgress)" } ?? ""
         self.init(
             id: restore.id,
             phase: isOver ? .done : .restoring,
-            message: "from \(restore.source)",
+            message: "from \(restore.source)\(progress)",
             time: restore.begun,
             revision: restore.revision
         )
         authAsOf = restore.asOf
         seconds = restore.took.map { ($0.milliseconds + 999) / 1000 }
+    }
+}
+
+extension Recovery.Phase {
+    fileprivate var restoreProgress: String {
+        switch self {
+        case .stopping: "step 1 of 4: stopping the members"
+        case .salvaging: "step 2 of 4: saving the current data"
+        case .building: "step 3 of 4: building the first member"
+        case .retiring: "step 4 of 4: retiring the old members"
+        }
     }
 }
