@@ -42,16 +42,21 @@ package struct WatchStream: Sendable {
     let endpoint: String
     var messages: ClientStream.Messages
 
-    /// The next answer; nil where the member has ended the watch.
-    package mutating func next() async -> Result<WatchResponse?, EtcdClientError> {
+    /// The next answer and all that have arrived behind it; nil if the member has ended the watch.
+    package mutating func next() async -> Result<[WatchResponse]?, EtcdClientError> {
         do throws(GRPCStatus) {
-            guard let message = try await messages.next() else { return .success(nil) }
-            let answer = try WatchStream.decode(message)
-            // The stream stays open all the same, and nothing would ever come.
-            if answer.canceled, answer.compactRevision == 0 {
-                throw GRPCStatus(.cancelled, "the watch was canceled: \(answer.cancelReason)")
+            guard let batch = try await messages.nextBatch() else { return .success(nil) }
+            var answers: [WatchResponse] = []
+            answers.reserveCapacity(batch.count)
+            for message in batch {
+                let answer = try WatchStream.decode(message)
+                // The stream stays open all the same, and nothing would ever come.
+                if answer.canceled, answer.compactRevision == 0 {
+                    throw GRPCStatus(.cancelled, "the watch was canceled: \(answer.cancelReason)")
+                }
+                answers.append(answer)
             }
-            return .success(answer)
+            return .success(answers)
         } catch {
             return .failure(WatchStream.failure(error, endpoint))
         }

@@ -65,6 +65,27 @@ import Testing
         await server.stop()
     }
 
+    @Test func `batches hold every message, and reopen the window`() async throws {
+        let server = try await TestServer.start()
+        var configuration = GRPCClientConfiguration()
+        configuration.streamWindow = 65_535
+        let client = try await server.connect(configuration)
+        let stream = await client.stream("/test.Echo/Expand")
+        try await stream.send(ByteBuffer(string: "500 1000"))
+        var messages = stream.messages
+        var sizes: [Int] = []
+        var batches = 0
+        while let batch = try await messages.nextBatch() {
+            sizes += batch.map(\.readableBytes)
+            batches += 1
+            try await Task.sleep(for: .milliseconds(5))
+        }
+        #expect(sizes == [Int](repeating: 1000, count: 500))
+        #expect(batches < 500)
+        await client.close()
+        await server.stop()
+    }
+
     @Test func `a server that pauses makes the client wait`() async throws {
         let server = try await TestServer.start { $0.streamWindow = 65_535 }
         let client = try await server.connect()

@@ -49,7 +49,7 @@ package struct DeltaBuilder: Sendable {
     }
 
     /// The last revision that is known whole.
-    private var last: Int64 { events.last?.kv.modRevision ?? first - 1 }
+    package var last: Int64 { events.last?.kv.modRevision ?? first - 1 }
 
     /// Leases whose terms nobody has told yet, in order.
     package var unknownLeases: [Int64] {

@@ -10,9 +10,9 @@ actor DeltaCollector {
     }
 
     /// Returns why the log cannot go on; nil when it can.
-    func add(_ answer: WatchResponse) -> DeltaBuilder.Flaw? {
+    func add(_ answers: [WatchResponse]) -> DeltaBuilder.Flaw? {
         do throws(DeltaBuilder.Flaw) {
-            try builder.add(answer)
+            for answer in answers { try builder.add(answer) }
             return nil
         } catch {
             return error
@@ -25,6 +25,8 @@ actor DeltaCollector {
 
     var unknownLeases: [Int64] { builder.unknownLeases }
     var byteCount: Int64 { Int64(builder.byteCount) }
+    /// The last revision that has arrived whole.
+    var received: Int64 { builder.last }
     /// The last revision that is saved, or on its way.
     var saved: Int64 { builder.first - 1 }
 }

@@ -71,13 +71,22 @@ struct DeltaSession: Sendable {
 
     /// Bytes that may have come and are not written down yet; the rest waits in the member.
     private static let mostHeld: Int64 = 128 << 20
+    /// Waking up for every change costs more than handling it, so changes gather for this long.
+    private static let batchPause = Duration.milliseconds(10)
+    /// No pause follows a batch of this many bytes, because the watch may be behind.
+    private static let smallBatch: Int64 = 64 << 10
 
     private func watch() async -> End {
         var why = "the member closed the watch"
         do throws(EtcdClientError) {
             var stream = try await client.watchEverything(from: start).get()
-            while let answer = try await stream.next().get() {
-                if let flaw = await collector.add(answer) { return .flaw(flaw) }
+            while let answers = try await stream.next().get() {
+                let before = await collector.byteCount
+                if let flaw = await collector.add(answers) { return .flaw(flaw) }
+                let gained = await collector.byteCount - before
+                if gained < DeltaSession.smallBatch {
+                    try? await Task.sleep(for: DeltaSession.batchPause)
+                }
                 while await collector.byteCount > DeltaSession.mostHeld, !Task.isCancelled {
                     try? await Task.sleep(for: .milliseconds(20))
                 }
@@ -109,6 +118,7 @@ struct DeltaSession: Sendable {
                     writer.remember(read.moment)
                     writer.note(read)
                     answered = monotonicNow()
+                    await waitForWatch(toReach: read.moment.revision)
                 }
                 // Without reads nothing can be saved, and all that comes would be held.
                 if monotonicNow() - answered >= .seconds(60) {
@@ -144,6 +154,15 @@ struct DeltaSession: Sendable {
             return .changed
         } catch {
             return .failed(error)
+        }
+    }
+
+    /// A segment ends at a read whose revision has arrived, so changes that are still gathering
+    /// would delay it until the next flush.
+    private func waitForWatch(toReach revision: Int64) async {
+        for _ in 0..<3 {
+            if await collector.received >= revision { return }
+            try? await Task.sleep(for: DeltaSession.batchPause)
         }
     }
 

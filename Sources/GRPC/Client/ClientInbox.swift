@@ -37,6 +37,14 @@ final class ClientInbox {
         }
     }
 
+    /// Removes the messages that have arrived, without waiting.
+    func takeAll() -> [ByteBuffer] {
+        let all = Array(messages)
+        messages.removeAll(keepingCapacity: true)
+        bytes = 0
+        return all
+    }
+
     /// Calls back when little is queued: with nil, or with the status of a call that is over.
     func whenWritable(_ waiter: @escaping (GRPCStatus?) -> Void) {
         if let end { return waiter(end) }

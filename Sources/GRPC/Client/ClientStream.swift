@@ -76,10 +76,23 @@ package final class ClientStream: Sendable {
         return try result.get()
     }
 
+    /// The messages that `next` would return without waiting.
+    fileprivate func takeArrived() async -> [ByteBuffer] {
+        await withCheckedContinuation { (waiter: CheckedContinuation<[ByteBuffer], Never>) in
+            connection.eventLoop.execute {
+                waiter.resume(returning: self.inbox.value.takeAll())
+                self.reopenWindow()
+            }
+        }
+    }
+
     private func take(_ waiter: ClientInbox.Reader) {
-        let inbox = inbox.value
-        inbox.take(waiter)
-        if inbox.hasRoom, let call = connection.loop.value.call(number) {
+        inbox.value.take(waiter)
+        reopenWindow()
+    }
+
+    private func reopenWindow() {
+        if inbox.value.hasRoom, let call = connection.loop.value.call(number) {
             call.consumesAtOnce = true
             connection.loop.value.consumeHeld(call)
         }
@@ -95,6 +108,14 @@ package final class ClientStream: Sendable {
 
         package mutating func next() async throws(GRPCStatus) -> ByteBuffer? {
             try await stream.next()
+        }
+
+        /// The next message and all that have arrived behind it; nil at the end. This saves two
+        /// thread switches per message.
+        package mutating func nextBatch() async throws(GRPCStatus) -> [ByteBuffer]? {
+            guard let first = try await stream.next() else { return nil }
+            let rest = await stream.takeArrived()
+            return [first] + rest
         }
 
         package mutating func next(
