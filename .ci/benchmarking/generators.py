@@ -1,0 +1,116 @@
+"""Runs etcd's benchmark and h2load. Both exit with 0 after errors, so their output is checked."""
+
+import contextlib
+import math
+import re
+import subprocess
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from . import Failed
+from .cluster import ENVIRONMENT, Cluster, Member
+from .rpc import framed
+
+TIMEOUT = 300
+
+
+@dataclass(frozen=True)
+class Load:
+    operations: int
+    seconds: float
+    p99: float | None
+
+
+def p99(latencies: list[float]) -> float:
+    return sorted(latencies)[math.ceil(0.99 * len(latencies)) - 1]
+
+
+@contextlib.contextmanager
+def started(command: list[str]) -> "Iterator[subprocess.Popen[str]]":
+    """A process that does not outlive the block."""
+    with subprocess.Popen(
+        command,
+        env=ENVIRONMENT,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        encoding="utf-8",
+        errors="replace",
+    ) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def output_of(name: str, process: "subprocess.Popen[str]") -> str:
+    try:
+        output = process.communicate(timeout=TIMEOUT)[0]
+    except subprocess.TimeoutExpired as error:
+        raise Failed(f"{name} did not finish within {TIMEOUT} s") from error
+    if process.returncode != 0:
+        raise Failed(f"{name} exited with {process.returncode}:\n{output[-2000:]}")
+    return output
+
+
+def connections(clients: int, members: list[Member]) -> int:
+    """About ten clients share a connection, and every member gets one if there are enough."""
+    return min(clients, max(clients // 10, len(members)))
+
+
+def benchmark(cluster: Cluster, clients: int, operations: int, arguments: list[str]) -> Load:
+    """Spreads the clients over all members, and requires exactly `operations` successes."""
+    command = [str(cluster.setup.benchmark), *cluster.setup.client_flags(cluster.members)]
+    command += [f"--clients={clients}", f"--conns={connections(clients, cluster.members)}"]
+    with started([*command, "--precise", *arguments]) as process:
+        return parse_benchmark(output_of("benchmark", process), operations)
+
+
+def parse_benchmark(output: str, operations: int) -> Load:
+    # The client retries a failed read, and only logs that.
+    if error := re.search(r"Error distribution:\s+.*|retrying of unary invoker failed.*", output):
+        raise Failed(f"benchmark had errors, such as: {error[0]}")
+    summary = output.rpartition("\nSummary:\n")[2]
+    done = sum(map(int, re.findall(r" \[(\d+)\]\t\|", summary)))
+    if done != operations:
+        raise Failed(f"benchmark completed {done} of {operations} operations:\n{output[-2000:]}")
+    seconds = dict(re.findall(r"(Total|Slowest|99%)(?::| in)\s(\S+) secs", summary))
+    # With fewer than 100 operations, it prints no 99th percentile.
+    return Load(done, float(seconds["Total"]), float(seconds.get("99%", seconds["Slowest"])))
+
+
+def h2load(members: list[Member], clients: int, count: int, method: str, request: bytes) -> Load:
+    """Repeats one request about `count` times, with one process for each member."""
+    setup = members[0].setup
+    body = setup.scratch / "request"
+    body.write_bytes(framed(request))
+    total_connections = connections(clients, members)
+    streams = clients // total_connections
+    per_connection = max(streams, count // total_connections)
+    # h2load ignores grpc-status. A failed call has no message, so bytes are missing instead.
+    sizes = [len(framed(member.call(method, request))) for member in members]
+    spans: list[tuple[int, int]] = []
+    with contextlib.ExitStack() as stack:
+        runs = []
+        for index, member in enumerate(members):
+            share = len(range(index, total_connections, len(members)))
+            log = setup.scratch / f"h2load-{index}.log"
+            log.unlink(missing_ok=True)
+            command = ["h2load", f"-n{share * per_connection}", f"-c{share}", f"-m{streams}"]
+            command += ["-Hcontent-type: application/grpc", "-Hte: trailers", f"--data={body}"]
+            command += [f"--log-file={log}", f"{setup.url(member.port)}/etcdserverpb.{method}"]
+            runs.append((stack.enter_context(started(command)), share * per_connection, log))
+        for (process, requests, log), size in zip(runs, sizes):
+            check_h2load(output_of("h2load", process), requests, size)
+            rows = (line.split() for line in log.read_text().splitlines())
+            spans += [(int(row[0]), int(row[0]) + int(row[2])) for row in rows]
+    microseconds = max(end for _, end in spans) - min(start for start, _ in spans)
+    return Load(len(spans), microseconds / 1e6, p99([(end - start) / 1e6 for start, end in spans]))
+
+
+def check_h2load(output: str, requests: int, response_bytes: int) -> None:
+    received = re.search(r"\((\d+)\) data", output)
+    if f" {requests} succeeded," not in output or not received:
+        raise Failed(f"h2load did not complete {requests} requests:\n{output[-2000:]}")
+    if (missing := requests * response_bytes - int(received[1])) > 0:
+        errors = math.ceil(missing / response_bytes)
+        raise Failed(f"at least {errors} of h2load's {requests} calls returned an error")
