@@ -44,10 +44,7 @@ final class ServiceCalls {
         .unary { call in
             let request: Request
             do {
-                request = try Request(
-                    serializedBytes: Array(buffer: call.request),
-                    options: .clientRequest
-                )
+                request = try Request(clientRequest: call.request)
             } catch {
                 // The words of grpc-go, of which clients see the beginning.
                 let text = "grpc: error unmarshalling request: \(error)"
@@ -117,8 +114,7 @@ final class ServiceCalls {
         switch result {
         case .success(let response):
             do {
-                let bytes: [UInt8] = try response.serializedBytes()
-                call.respond(ByteBuffer(bytes: bytes))
+                call.respond(try response.serializedBuffer())
             } catch {
                 call.fail(GRPCStatus(.internalError, "grpc: error marshalling response: \(error)"))
             }
