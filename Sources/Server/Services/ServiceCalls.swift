@@ -53,7 +53,7 @@ final class ServiceCalls {
             if self.member.isLearner && !isServed(request) {
                 return call.fail(self.announcedStatus(.notSupportedForLearner))
             }
-            if call.metadata["hasleader"] == "true" && self.member.leader == .none {
+            if !self.member.hasLeader && call.metadata["hasleader"] == "true" {
                 return call.fail(Self.status(.noLeader))
             }
             guard self.auth.isEnabled else {
