@@ -14,7 +14,7 @@ extension Member {
     ///   - asLeader: the proposal is a leader's decision: it is withdrawn when this member is
     ///     deposed, for its successor may know better.
     package func propose(
-        _ request: InternalRaftRequest,
+        _ request: consuming InternalRaftRequest,
         timeoutTicks: Int? = nil,
         asLeader: Bool = false,
         reply: @escaping (Result<ApplyResponse, EtcdError>) -> Void

@@ -64,7 +64,7 @@ final class KVService {
         else { return }
         var command = InternalRaftRequest()
         command.put = request
-        calls.propose(command, for: call, reply) { response in
+        calls.propose(consume command, for: call, reply) { response in
             guard case .put(var put) = response else { return nil }
             put.header = self.calls.header(revision: put.header.revision)
             return put
@@ -80,7 +80,7 @@ final class KVService {
         else { return }
         var command = InternalRaftRequest()
         command.deleteRange = request
-        calls.propose(command, for: call, reply) { response in
+        calls.propose(consume command, for: call, reply) { response in
             guard case .deleteRange(var deletion) = response else { return nil }
             deletion.header = self.calls.header(revision: deletion.header.revision)
             return deletion
@@ -111,7 +111,7 @@ final class KVService {
         }
         var command = InternalRaftRequest()
         command.txn = request
-        calls.propose(command, for: call, reply) { response in
+        calls.propose(consume command, for: call, reply) { response in
             guard case .txn(var txn) = response else { return nil }
             txn.header = self.calls.header(revision: txn.header.revision)
             return txn

@@ -83,7 +83,7 @@ final class ServiceCalls {
 
     /// Replicates a command in the caller's name; `answer` picks the response of its kind.
     func propose<Response>(
-        _ command: InternalRaftRequest,
+        _ command: consuming InternalRaftRequest,
         for call: ServerCall,
         _ reply: @escaping Reply<Response>,
         _ answer: @escaping (ApplyResponse) -> Response?
@@ -95,7 +95,7 @@ final class ServiceCalls {
         } catch {
             return reply(.failure(error))
         }
-        member.propose(command) { result in
+        member.propose(consume command) { result in
             switch result {
             case .success(let applied):
                 guard let response = answer(applied) else {
