@@ -34,12 +34,9 @@ extension Member {
     /// A write was applied here beyond the quota, or refused as too large for what is left: every
     /// member looks at its own size, leader or not, and says so of itself. While the alarm of any
     /// member is raised the cluster takes no writes, and one more would change nothing.
-    func raiseSpaceAlarm(
-        ifDueAfter result: Result<ApplyResponse, EtcdError>,
-        _ reply: @escaping () -> Void
-    ) {
-        guard case .failure(.noSpace) = result, !keyspace.isRaised(.nospace) else { return reply() }
-        raiseSpaceAlarm(reply)
+    func needsSpaceAlarm(after result: Result<ApplyResponse, EtcdError>) -> Bool {
+        guard case .failure(.noSpace) = result else { return false }
+        return !keyspace.isRaised(.nospace)
     }
 
     /// Raises this member's alarm, unless it is raised or on its way, and then replies.

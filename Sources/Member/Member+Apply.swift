@@ -48,9 +48,9 @@ extension Member {
             let waiter = waiters.take(id, data: entry.data), let request = waiter.request
         {
             let result = apply(request, at: entry)
-            return raiseSpaceAlarm(ifDueAfter: result) {
-                waiter.reply(result.map(Waiters.Applied.response))
-            }
+            let applied = result.map(Waiters.Applied.response)
+            guard needsSpaceAlarm(after: result) else { return waiter.reply(applied) }
+            return raiseSpaceAlarm { waiter.reply(applied) }
         }
         let command = EntryCommand(decoding: entry.data)
         switch command {
@@ -61,7 +61,7 @@ extension Member {
                 leases.promoteIfLeader()
             }
         case .request(let request):
-            raiseSpaceAlarm(ifDueAfter: apply(request, at: entry)) {}
+            if needsSpaceAlarm(after: apply(request, at: entry)) { raiseSpaceAlarm {} }
         case .setAttributes(let attributes, let member, _):
             setAttributes(attributes, of: member, at: entry)
         case .setClusterVersion(let version, _):
