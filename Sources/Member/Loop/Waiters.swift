@@ -1,4 +1,5 @@
 import EtcdProto
+import Glibc
 import Keyspace
 import Raft
 
@@ -37,7 +38,9 @@ struct Waiters {
 
     /// Who proposed these bytes under this id.
     mutating func take(_ id: UInt64, data: [UInt8]) -> Waiter? {
-        guard let waiter = waiters[id], waiter.data == data else { return nil }
+        guard let waiter = waiters[id], waiter.data.count == data.count else { return nil }
+        // `==` compares byte by byte unless the arrays share storage, as they do only on a leader.
+        guard unsafe memcmp(waiter.data, data, data.count) == 0 else { return nil }
         waiters[id] = nil
         return waiter
     }
