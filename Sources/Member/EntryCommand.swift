@@ -21,6 +21,8 @@ enum EntryCommand {
     init(decoding data: [UInt8]) {
         if data.isEmpty {
             self = .empty
+        } else if let request = PutEntry.decode(data) {
+            self = .request(request)
         } else if let request = try? InternalRaftRequest(
             serializedBytes: data,
             options: .logEntry

@@ -53,7 +53,7 @@ extension Member {
     private func encode(_ request: InternalRaftRequest) -> [UInt8]? {
         let bytes: [UInt8]
         do {
-            bytes = try request.serializedBytes()
+            bytes = try PutEntry.encode(request) ?? request.serializedBytes()
         } catch {
             // Encoding fails for messages of 2 GiB, and for required fields, of which there are
             // none.
