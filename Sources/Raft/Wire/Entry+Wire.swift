@@ -8,10 +8,16 @@ extension Entry: WireCodable {
     }
 
     package func encode(into bytes: inout [UInt8]) {
+        encodePrefix(into: &bytes)
+        bytes.append(contentsOf: data)
+    }
+
+    /// Appends everything that precedes `data`, so that a writer can copy `data` just once.
+    package func encodePrefix(into bytes: inout [UInt8]) {
         bytes.appendField(1, varint: kind.rawValue)
         bytes.appendField(2, varint: term.rawValue)
         bytes.appendField(3, varint: index.rawValue)
-        if !data.isEmpty { bytes.appendField(4, bytes: data) }
+        if !data.isEmpty { bytes.appendFieldHeader(4, length: data.count) }
     }
 
     package init(decoding bytes: ArraySlice<UInt8>) throws(WireError) {

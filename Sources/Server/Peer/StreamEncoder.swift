@@ -17,6 +17,8 @@ package struct StreamEncoder {
     package let kind: StreamKind
     private var index = LogIndex.zero
     private var term = Term.zero
+    /// Reused for the bytes before each entry's data.
+    private var prefix: [UInt8] = []
 
     package init(_ kind: StreamKind) {
         self.kind = kind
@@ -30,9 +32,12 @@ package struct StreamEncoder {
         if message.isLinkHeartbeat {
             buffer.writeInteger(UInt8(0))
         } else if message.index == index && message.logTerm == term && message.term == term {
+            let entryBytes: Int = message.entries.reduce(0) { $0 + 8 + $1.encodedSize }
+            // With the kind, the count and the commit index.
+            buffer.reserveCapacity(minimumWritableBytes: entryBytes + 17)
             buffer.writeInteger(UInt8(1))
             buffer.writeInteger(UInt64(message.entries.count))
-            for entry in message.entries { Self.write(entry, into: &buffer) }
+            for entry in message.entries { writeEntry(entry, into: &buffer) }
             buffer.writeInteger(message.commit.rawValue)
             index = index + UInt64(message.entries.count)
         } else {
@@ -43,8 +48,17 @@ package struct StreamEncoder {
         }
     }
 
-    private static func write(_ value: some WireCodable, into buffer: inout ByteBuffer) {
-        buffer.writeInteger(UInt64(value.encodedSize))
-        buffer.writeBytes(value.encoded())
+    private mutating func writeEntry(_ entry: Entry, into buffer: inout ByteBuffer) {
+        prefix.removeAll(keepingCapacity: true)
+        entry.encodePrefix(into: &prefix)
+        buffer.writeInteger(UInt64(prefix.count + entry.data.count))
+        buffer.writeBytes(prefix)
+        buffer.writeBytes(entry.data)
+    }
+
+    private static func write(_ message: Message, into buffer: inout ByteBuffer) {
+        let bytes = message.encoded()
+        buffer.writeInteger(UInt64(bytes.count))
+        buffer.writeBytes(bytes)
     }
 }

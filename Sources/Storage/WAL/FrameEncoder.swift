@@ -13,7 +13,7 @@ import Raft
 struct FrameEncoder {
     private(set) var buffer: [UInt8] = []
     private(set) var crc: CRC32C
-    /// The data of the record at hand.
+    /// The data of the current record, without an entry's payload.
     private var data: [UInt8] = []
 
     init(crc: CRC32C) {
@@ -22,9 +22,10 @@ struct FrameEncoder {
 
     mutating func append(_ entry: Entry) {
         data.removeAll(keepingCapacity: true)
-        entry.encode(into: &data)
+        entry.encodePrefix(into: &data)
         crc.update(data)
-        frame(.entry, hasData: true)
+        crc.update(entry.data)
+        frame(.entry, hasData: true, payload: entry.data)
     }
 
     mutating func append(_ state: HardState) {
@@ -61,14 +62,11 @@ struct FrameEncoder {
         } else {
             buffer.removeAll(keepingCapacity: true)
         }
-        if data.capacity > Self.bufferBytesKept {
-            data = []
-        }
     }
 
     private static let bufferBytesKept = 4 << 20
 
-    private mutating func frame(_ kind: Record.Kind, hasData: Bool) {
+    private mutating func frame(_ kind: Record.Kind, hasData: Bool, payload: [UInt8] = []) {
         var head: InlineHead = InlineHead()
         head.append(1 << 3)
         head.append(UInt8(truncatingIfNeeded: kind.rawValue))
@@ -76,9 +74,9 @@ struct FrameEncoder {
         head.append(varint: UInt64(crc.value))
         if hasData {
             head.append(3 << 3 | 2)
-            head.append(varint: UInt64(data.count))
+            head.append(varint: UInt64(data.count + payload.count))
         }
-        let count = head.count + data.count
+        let count = head.count + data.count + payload.count
         let padding = -count & 7
         buffer.append(
             littleEndian: UInt64(count)
@@ -88,6 +86,7 @@ struct FrameEncoder {
             buffer.append(head[at])
         }
         buffer.append(contentsOf: data)
+        buffer.append(contentsOf: payload)
         for _ in 0..<padding {
             buffer.append(0)
         }
