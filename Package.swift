@@ -330,6 +330,13 @@ let package = Package(
 /// Tests that work hard themselves, as they compare with models and damage every byte.
 let modelled: Set = ["KeyspaceTests", "MemberTests", "RaftTests", "StorageTests"]
 
+// Run-time exclusivity checks are a noticeable part of each request. Debug builds keep them.
+let requestPath: Set = ["EtcdProto", "GRPC", "Keyspace", "Member", "Raft", "Server", "Storage"]
+for target in package.targets where requestPath.contains(target.name) {
+    let flags = ["-enforce-exclusivity=unchecked"]
+    target.swiftSettings = [.unsafeFlags(flags, .when(configuration: .release))]
+}
+
 for target in package.targets where target.type != .system && target.name != "EtcdProto" {
     target.swiftSettings = settings + (target.swiftSettings ?? [])
     // Most tests only say what is expected: optimising that took more than half of a build's time.
