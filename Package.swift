@@ -38,7 +38,7 @@ let package = Package(
         // Level 0: values in, values out.
         .target(name: "Chance"),
         .target(name: "CChecksum"),
-        .target(name: "Checksum"),
+        .target(name: "Checksum", dependencies: ["CChecksum"]),
         .target(name: "EditDistance"),
         .target(name: "Hex"),
         .target(name: "Prometheus"),

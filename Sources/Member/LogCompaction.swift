@@ -3,9 +3,9 @@ import Raft
 /// What is known about where the log may begin.
 ///
 /// Entries leave the log when their effect is durable in the backend and no follower is likely to
-/// need them: at least `catchUpEntries` stay, and more, up to `catchUpBytes` of them. A leader
-/// keeps what a follower has not acknowledged up to `laggardBytes`; one that is still further
-/// behind needs a snapshot.
+/// need them. The last `catchUpBytes` stay. Beyond that, a leader keeps what a follower has not
+/// acknowledged, and other members keep `catchUpEntries`, both up to `laggardBytes`. A follower
+/// that is still further behind needs a snapshot.
 ///
 /// Sizes are summed up as entries are applied, with a mark every so often, so that asking for the
 /// size of the log's end costs nothing.
@@ -25,6 +25,9 @@ struct LogCompaction {
 
     /// The last entry that nobody may be sent any more, whatever he has; 0 when there is none.
     private(set) var barrier = LogIndex.zero
+
+    /// A compaction that frees this much does not wait for `snapshotCount` entries.
+    static let surplusBytes = 4 << 20
 
     private let entriesPerMark: UInt64
     private static let entriesPerMarkMax: UInt64 = 100
@@ -80,6 +83,14 @@ struct LogCompaction {
     /// when all of it is less.
     func cut(leaving limit: Int) -> LogIndex {
         marks.last { bytes - $0.bytes > limit }?.index ?? .zero
+    }
+
+    /// A lower bound on the size of the retained entries up to `index`.
+    func byteCount(upTo index: LogIndex) -> Int {
+        guard let first = marks.first, let last = marks.last(where: { $0.index <= index }) else {
+            return 0
+        }
+        return last.bytes - first.bytes
     }
 
     /// The log begins after `index`.

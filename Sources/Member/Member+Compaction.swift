@@ -13,6 +13,16 @@ extension Member {
         compactLog()
     }
 
+    /// Runs on every tick, because a follower can catch up after the last write.
+    func compactSurplusLog() {
+        if hasSurplusLog { compactLog() }
+    }
+
+    /// Whether a compaction would free enough memory to be worth a marker in the WAL.
+    private var hasSurplusLog: Bool {
+        logCompaction.byteCount(upTo: compactionTarget) >= LogCompaction.surplusBytes
+    }
+
     /// Cuts off what is not needed any more, every `snapshotCount` entries, and also when they have
     /// become too large to be kept that long: a marker in the log
     /// says where it begins from now on, then whole segments before it can go.
@@ -21,7 +31,7 @@ extension Member {
         let isLarge = logCompaction.bytesSinceConsidered > configuration.laggardBytes / 4
         let barrier = logCompaction.barrier
         let isBarred = barrier >= log.firstIndex && durableAppliedIndex >= barrier
-        guard durableAppliedIndex >= due || isLarge || isBarred else { return }
+        guard durableAppliedIndex >= due || isLarge || isBarred || hasSurplusLog else { return }
         let isFree = !outgoingSnapshots.retainsLog(at: now)
         guard isFree || isLarge || isBarred else { return }
         logCompaction.consider(at: durableAppliedIndex)
@@ -51,11 +61,15 @@ extension Member {
             durableAppliedIndex,
             logCompaction.cut(leaving: configuration.laggardBytes)
         )
-        guard durableAppliedIndex.rawValue > configuration.catchUpEntries else { return forced }
-        let newest = durableAppliedIndex - configuration.catchUpEntries
-        let bySize = min(newest, logCompaction.cut(leaving: configuration.catchUpBytes))
-        // Only a leader knows what the others have; its own entry among them is far ahead.
-        let acknowledged = raft.status.progress.map(\.match).min() ?? bySize
-        return max(min(bySize, acknowledged), forced)
+        let bySize = logCompaction.cut(leaving: configuration.catchUpBytes)
+        return max(min(bySize, unneededByFollowers, durableAppliedIndex), forced)
+    }
+
+    /// The last entry that no follower is expected to ask for. A leader knows what each one has.
+    /// Other members keep `catchUpEntries`, as etcd does, in case they are elected.
+    private var unneededByFollowers: LogIndex {
+        if let acknowledged = raft.status.progress.map(\.match).min() { return acknowledged }
+        guard durableAppliedIndex.rawValue > configuration.catchUpEntries else { return .zero }
+        return durableAppliedIndex - configuration.catchUpEntries
     }
 }

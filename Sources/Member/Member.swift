@@ -167,6 +167,7 @@ extension Member {
         expireRequests()
         repeatReadRound()
         compactByItself()
+        compactSurplusLog()
         leases.tick(missed: missed)
         tokens.advance(by: 1 + missed)
         commitWaited = true

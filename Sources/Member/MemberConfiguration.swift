@@ -24,11 +24,10 @@ package struct MemberConfiguration: Sendable {
 
     /// How many entries are applied between two compactions of the log.
     package var snapshotCount: UInt64 = 10_000
-    /// How many entries a compaction leaves for slow followers, at least.
+    /// How many entries a follower keeps for slower members, in case it is elected.
     package var catchUpEntries: UInt64 = 5_000
-    /// How many bytes of entries a compaction leaves for slow followers, at most, beyond
-    /// `catchUpEntries`.
-    package var catchUpBytes = 64 << 20
+    /// How many bytes of entries a compaction leaves even if no follower needs them.
+    package var catchUpBytes = 4 << 20
     /// How many bytes of entries a leader keeps for a follower that is further behind than
     /// `catchUpBytes`; beyond it the follower needs a snapshot.
     package var laggardBytes = 256 << 20
