@@ -58,6 +58,13 @@ int clinux_skip_syncs(void);
 /// Lets this process, and those that it starts, have as many descriptors as the system allows it.
 int clinux_raise_descriptors(void);
 
+/// Makes malloc keep freed memory for reuse instead of unmapping it and faulting it in again. Call
+/// it before starting threads.
+void clinux_retain_free_memory(void);
+/// Returns the memory kept that way to the system. Of the free space at the top of each thread's
+/// arena, only the caller's is returned.
+void clinux_release_free_memory(void);
+
 /// 0: somebody listens on the Unix socket of this path. -EAGAIN: somebody does, and takes no
 /// connections. -EACCES: this user may not ask. Else nobody does.
 int clinux_unix_listener(const char *path);

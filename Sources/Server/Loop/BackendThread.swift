@@ -1,3 +1,4 @@
+import CLinux
 import Keyspace
 import NIOCore
 import NIOPosix
@@ -36,6 +37,13 @@ final class BackendThread: Sendable {
             let result = Result { () throws(BackendError) in try self.backend.writeCompactCopy() }
             self.timings.defragmentations.observe(start.secondsAgo)
             done(result)
+        }
+    }
+
+    /// Returns the free memory of this thread's malloc arena to the system.
+    func releaseFreeMemory() {
+        pool.submit { state in
+            if state == .active { clinux_release_free_memory() }
         }
     }
 

@@ -35,6 +35,7 @@ final class MemberLoop {
     private var ticker: Scheduled<Void>?
     private var nextTick = NIODeadline.now()
     private var hasPostponedTick = false
+    private var memory = MemoryRelease()
     /// Left out since the last tick.
     private var missedTicks = 0
     private(set) var lateHeartbeats = 0
@@ -267,6 +268,7 @@ final class MemberLoop {
         hasPostponedTick = false
         if !installer.isReopening { member.tick(missed: missedTicks) }
         missedTicks = 0
+        memory.releaseIfDue(at: now, backend: backend)
         wake()
         nextTick = delay > heartbeat ? now + heartbeat : nextTick + heartbeat
         scheduleTick()

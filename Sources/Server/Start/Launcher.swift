@@ -52,6 +52,7 @@ package enum Launcher {
         }
         // Each client takes one, and the log needs some.
         _ = clinux_raise_descriptors()
+        clinux_retain_free_memory()
         Signals.block()
         let level = settings.logLevel
         let logger = Logger(label: "etcd-member") { _ in

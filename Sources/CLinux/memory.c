@@ -1,0 +1,25 @@
+#include "CLinux.h"
+
+#include <malloc.h>
+#include <stdlib.h>
+
+// Requests, responses and batches are smaller than these, so their pages are reused.
+enum { MMAP_THRESHOLD = 16 << 20, TRIM_THRESHOLD = 64 << 20 };
+
+static bool retains;
+
+void clinux_retain_free_memory(void) {
+    // Either setting ends glibc's adjustment of both, so set both or neither.
+    retains = mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD) == 1 &&
+              mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD) == 1;
+}
+
+void clinux_release_free_memory(void) {
+    if (!retains) return;
+    // malloc_trim skips the top of a thread's arena. Only freeing 64 KiB or more there shrinks it.
+    mallopt(M_TRIM_THRESHOLD, 0);
+    void *volatile block = malloc(64 << 10);
+    free(block);
+    mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD);
+    malloc_trim(0);
+}

@@ -1,0 +1,38 @@
+import CLinux
+import Glibc
+package import NIOCore
+
+/// Decides when freed memory goes back to the system: in the first quiet second after some work.
+/// Under load, the same pages would be faulted in again at once.
+package struct MemoryRelease {
+    private var sampledAt = NIODeadline.uptimeNanoseconds(0)
+    private var cpuAtSample = TimeAmount.zero
+    private var cpuAtRelease = TimeAmount.zero
+
+    private static let interval = TimeAmount.seconds(1)
+    /// CPU time between two releases, which bounds their share of the CPU under a light load.
+    private static let minimumWork = TimeAmount.milliseconds(200)
+
+    package init() {}
+
+    /// - Parameter cpuTime: The process's CPU time so far; read at most once a second.
+    package mutating func isDue(at now: NIODeadline, cpuTime: () -> TimeAmount) -> Bool {
+        let elapsed: TimeAmount = now - sampledAt
+        guard elapsed >= Self.interval else { return false }
+        let cpu = cpuTime()
+        let used: TimeAmount = cpu - cpuAtSample
+        sampledAt = now
+        cpuAtSample = cpu
+        let isQuiet = used.nanoseconds < elapsed.nanoseconds / 10
+        guard isQuiet, cpu - cpuAtRelease >= Self.minimumWork else { return false }
+        cpuAtRelease = cpu
+        return true
+    }
+
+    /// Call on the event loop. It and the backend thread allocate the most.
+    mutating func releaseIfDue(at now: NIODeadline, backend: BackendThread) {
+        guard isDue(at: now, cpuTime: { .microseconds(Int64(Glibc.clock())) }) else { return }
+        clinux_release_free_memory()
+        backend.releaseFreeMemory()
+    }
+}
