@@ -125,7 +125,8 @@ import Testing
             return true
         }
         #expect(isReplaced())
-        seen.certificates?.expiresAt = seen.now.wall
+        let now = seen.now.wall
+        seen.certificates?.expiresAt = now
         #expect(!isReplaced())
     }
 

@@ -211,7 +211,7 @@ enum EtcdctlCommands {
         "etcdctl role grant-permission r read k --prefix", "etcdctl role get r",
         "etcdctl user grant-role root root", "etcdctl user grant-role u r", "etcdctl user get u",
         "etcdctl auth enable", "etcdctl get k", "etcdctl --user u:p get k",
-        "etcdctl --user u:p put k v", "etcdctl --user root:p auth disable", "etcdctl auth status",
+        "etcdctl --user u:p put k v", "etcdctl auth disable --user root:p", "etcdctl auth status",
         "etcdctl role revoke-permission r k --prefix", "etcdctl user revoke-role u r",
         "etcdctl role delete r", "etcdctl user delete u",
     ]
