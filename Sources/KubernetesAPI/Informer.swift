@@ -9,6 +9,10 @@ package final class Informer: Sendable {
     /// the two can have different UIDs.
     package typealias Handler = @Sendable (_ old: Object?, _ new: Object?) -> Void
 
+    /// This field of `old` is true if the object was deleted during a gap in the watch, so that its
+    /// last edits may be missing.
+    package static let finalStateUnknown = "finalStateUnknown"
+
     private struct State: Sendable {
         var objects: [String: Object] = [:]
         /// Where the next watch resumes; nil if a list is needed.
@@ -87,7 +91,11 @@ package final class Informer: Sendable {
         let next = State(objects: objects, version: version, hasSynced: true)
         let previous: [String: Object] = state.withLock { $0.objects }
         state.withLock { $0 = next }
-        for (key, old) in previous where objects[key] == nil { onChange(old, nil) }
+        for (key, old) in previous where objects[key] == nil {
+            var last = old
+            last[Self.finalStateUnknown] = .bool(true)
+            onChange(last, nil)
+        }
         for (key, new) in objects where previous[key] != new { onChange(previous[key], new) }
     }
 

@@ -163,6 +163,9 @@ package final class DataDeletion: Sendable {
         guard let installed = definition?.creationTime, let created = deleted.resource.creationTime,
             installed <= created
         else { return "the CRD was deleted" }
+        if deleted.resource[Informer.finalStateUnknown].boolValue == true {
+            return "the watch missed the deletion, so the last policy is unknown"
+        }
         if !deleted.isAlone { return "several EtcdClusters were deleted at the same time" }
         if deleted.resource["metadata", "finalizers"].items.contains(.string("orphan")) {
             return "its Pods were orphaned"

@@ -10,7 +10,7 @@ import Testing
 @Suite struct DataDeletionTests {
     enum Doubt: CaseIterable, Sendable {
         case unseen, editedToRetain, neverAccepted, paused, orphaned, anotherDeleted
-        case crdDeleted, crdReinstalled
+        case crdDeleted, crdReinstalled, missedByWatch
     }
 
     enum Cancellation: CaseIterable, Sendable {
@@ -135,6 +135,7 @@ import Testing
         switch doubt {
         case .unseen, .neverAccepted, .paused: break
         case .editedToRetain: last["spec", "deletionPolicy"] = "Retain"
+        case .missedByWatch: last[Informer.finalStateUnknown] = .bool(true)
         case .orphaned: last["metadata", "finalizers"] = ["orphan"]
         case .anotherDeleted:
             deletion.noteDeletion(of: ["metadata": ["name": "other", "namespace": "shop"]])

@@ -55,7 +55,8 @@ import Testing
             let changes = Changes()
             let task = Task {
                 await informer.run { old, new in
-                    let line = "\(old?.name ?? "")>\(new?.name ?? "")"
+                    var line = "\(old?.name ?? "")>\(new?.name ?? "")"
+                    if let old, old[Informer.finalStateUnknown].boolValue == true { line += "?" }
                     changes.lines.withLock { $0.append(line) }
                 }
             }
@@ -71,7 +72,7 @@ import Testing
             #expect(lines[4] == lines[0])
             #expect(lines[5].contains("resourceVersion=9&"))
             let reported: [String] = changes.lines.withLock { $0 }
-            #expect(reported.sorted() == [">a", ">b", ">c", "a>", "c>"])
+            #expect(reported.sorted() == [">a", ">b", ">c", "a>", "c>?"])
             #expect(informer.hasSynced)
             #expect(informer.objects.count == 1)
             #expect(informer.object(namespace: "n", name: "b")?.resourceVersion == "2")
