@@ -18,7 +18,6 @@ let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
 let protobuf: Target.Dependency = .product(name: "SwiftProtobuf", package: "swift-protobuf")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
-let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
 let arguments: Target.Dependency = .product(
     name: "ArgumentParser",
     package: "swift-argument-parser"
@@ -29,7 +28,6 @@ let package = Package(
     name: "etcd-operator",
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
-        .package(url: "https://github.com/apple/swift-crypto", from: "4.5.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
@@ -39,6 +37,8 @@ let package = Package(
         .target(name: "Chance"),
         .target(name: "CChecksum"),
         .target(name: "Checksum", dependencies: ["CChecksum"]),
+        .target(name: "CCryptography", linkerSettings: [.linkedLibrary("crypto")]),
+        .target(name: "Cryptography", dependencies: ["CCryptography"]),
         .target(name: "EditDistance"),
         .target(name: "Hex"),
         .target(name: "Prometheus"),
@@ -81,7 +81,7 @@ let package = Package(
             name: "Keyspace",
             dependencies: ["EtcdProto", "Checksum", "ProtobufWire", "Hex", protobuf]
         ),
-        .target(name: "Planning", dependencies: ["ClusterAPI", crypto]),
+        .target(name: "Planning", dependencies: ["ClusterAPI", "Cryptography"]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
 
@@ -91,7 +91,7 @@ let package = Package(
             name: "Member",
             dependencies: [
                 "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", "ProtobufWire", "Hex",
-                protobuf, logging, crypto,
+                protobuf, logging, "Cryptography",
             ]
         ),
         .target(
@@ -102,13 +102,13 @@ let package = Package(
         .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
         .target(
             name: "Credentials",
-            dependencies: ["ClusterAPI", "Controller", "Hex", "PKI", "Planning", crypto]
+            dependencies: ["ClusterAPI", "Controller", "Hex", "PKI", "Planning", "Cryptography"]
         ),
         .target(
             name: "Backup",
             dependencies: [
                 "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", "CZlib", "Hex",
-                protobuf, crypto,
+                protobuf, "Cryptography",
             ]
         ),
 
@@ -118,7 +118,7 @@ let package = Package(
             dependencies: [
                 "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
                 "ProtobufWire", "EditDistance", "CBcrypt", "PKI", "TLS", "YAML", "Prometheus",
-                "CTLS", protobuf, nioCore, nioPosix, nioHTTP1, logging, crypto,
+                "CTLS", protobuf, nioCore, nioPosix, nioHTTP1, logging, "Cryptography",
             ]
         ),
         .target(
@@ -140,7 +140,7 @@ let package = Package(
             dependencies: [
                 "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient", "Storage",
                 "Backup", "Checksum", "CLinux", "Hex", "Credentials", "PKI", "TLS", nioCore,
-                nioPosix, crypto,
+                nioPosix, "Cryptography",
             ]
         ),
         .target(
@@ -148,7 +148,7 @@ let package = Package(
             dependencies: [
                 "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient",
                 "EtcdProto", "Storage", "Backup", "CLinux", "Hex", protobuf, nioCore, nioPosix,
-                crypto,
+                "Cryptography",
             ]
         ),
         .target(
@@ -164,7 +164,8 @@ let package = Package(
             dependencies: [
                 "Operator", "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI",
                 "Storage", "HTTPClient", "MutualTLS", "Hex", "BackupJobs", "Credentials",
-                "EtcdClient", "EtcdProto", "GRPC", "TLS", nioPosix, logging, crypto, nioCore,
+                "EtcdClient", "EtcdProto", "GRPC", "TLS", nioPosix, logging, "Cryptography",
+                nioCore,
             ]
         ),
 
@@ -207,7 +208,7 @@ let package = Package(
             dependencies: [
                 "Agent", "ClusterAPI", "Controller", "Hex", "KubernetesAPI", "Machine",
                 "MemberClient", "PKI", "Planning", "Credentials", "EtcdClient", "Operator", "TLS",
-                crypto, logging, nioPosix,
+                "Cryptography", logging, nioPosix,
             ]
         ),
 
@@ -263,7 +264,7 @@ let package = Package(
             name: "BackupTests",
             dependencies: [
                 "Backup", "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "TestKit",
-                "StorageDoubles", nioCore, nioPosix, nioHTTP1, protobuf,
+                "StorageDoubles", "Cryptography", "Hex", nioCore, nioPosix, nioHTTP1, protobuf,
             ],
             exclude: ["Testdata"]
         ),
@@ -287,7 +288,7 @@ let package = Package(
                 "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
                 "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", "StorageDoubles",
                 "KeyspaceDoubles", "PKI", "TLS", "Prometheus", protobuf, nioCore, nioPosix,
-                nioHTTP1, logging, crypto,
+                nioHTTP1, logging, "Cryptography",
             ]
         ),
         .testTarget(

@@ -1,6 +1,6 @@
 package import ClusterAPI
 package import Controller
-import Crypto
+import Cryptography
 import Hex
 import Machine
 package import Planning

@@ -1,6 +1,6 @@
 import Controller
 package import Credentials
-import Crypto
+import Cryptography
 import Hex
 import Machine
 import Storage

@@ -1,5 +1,5 @@
 import Controller
-import Crypto
+import Cryptography
 import Hex
 import Machine
 import Planning

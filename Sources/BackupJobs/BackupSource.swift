@@ -1,7 +1,7 @@
 import Backup
 import ClusterAPI
 import Controller
-import Crypto
+import Cryptography
 import EtcdClient
 import Hex
 import Machine
@@ -142,7 +142,7 @@ extension BackupSource {
             size += Int64(piece.bytes.count)
             tail += piece.bytes
             if tail.count > sumBytes {
-                hash.update(data: tail.dropLast(sumBytes))
+                hash.update(data: Array(tail.dropLast(sumBytes)))
                 tail.removeFirst(tail.count - sumBytes)
             }
             let total = size + Int64(piece.left)

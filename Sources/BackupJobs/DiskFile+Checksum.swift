@@ -1,10 +1,10 @@
 import Backup
-import Crypto
+import Cryptography
 import Hex
 import Storage
 
 extension DiskFile {
-    func sha256(ofFirst count: Int64) throws(DiskError) -> SHA256.Digest {
+    func sha256(ofFirst count: Int64) throws(DiskError) -> [UInt8] {
         var hash = SHA256()
         var offset: Int64 = 0
         while offset < count {

@@ -1,5 +1,4 @@
 import Controller
-import Crypto
 import Machine
 import Storage
 
@@ -53,7 +52,7 @@ enum SnapshotTrailer {
     static func add(to file: any DiskFile) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             let size = try file.size()
-            try file.write(Array(try file.sha256(ofFirst: size)), at: size)
+            try file.write(try file.sha256(ofFirst: size), at: size)
             try file.sync()
         }
     }

@@ -16,7 +16,7 @@ import Testing
     static let withTasks = ["OperatorSimulator", "KubernetesSimulator"]
     static let withoutFoundation = [
         "Storage", "LMDBStore", "GRPC", "Member", "Server", "MemberCommands", "etcd-member", "TLS",
-        "PKI",
+        "PKI", "Cryptography",
     ]
 
     @Test(arguments: pure)

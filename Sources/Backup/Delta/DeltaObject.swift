@@ -1,5 +1,5 @@
 package import ClusterAPI
-import Crypto
+import Cryptography
 package import EtcdProto
 import Hex
 import SwiftProtobuf
@@ -89,7 +89,7 @@ package struct DeltaObject: Hashable, Sendable {
     }
 
     static func hash(of content: [UInt8]) -> String {
-        hexadecimal(Array(SHA256.hash(data: content).prefix(8)))
+        hexadecimal(SHA256.hash(data: content).prefix(8))
     }
 
     /// Compresses its content, and seals it if there is a key.

@@ -1,4 +1,4 @@
-import Crypto
+import Cryptography
 import FoundationEssentials
 import Hex
 package import Storage
@@ -8,7 +8,7 @@ package import Storage
 /// changed by putting a new one before it.
 package struct KeyRing: Sendable {
     struct Key: Sendable {
-        let secret: SymmetricKey
+        let secret: EncryptionKey
         /// Tells which it is, and nothing of it.
         let id: [UInt8]
 
@@ -51,9 +51,9 @@ package struct KeyRing: Sendable {
                     remedy: "generate a key with `openssl rand -base64 32`"
                 )
             }
-            let sum = SHA256.hash(data: Array("etcd-operator backup key ".utf8) + secret)
-            let id = Array(Array(sum).prefix(KeyRing.idBytes))
-            keys.append(Key(secret: SymmetricKey(data: secret), id: id))
+            let sum = SHA256.hash(data: Array("etcd-operator backup key ".utf8) + [UInt8](secret))
+            let id = Array(sum.prefix(KeyRing.idBytes))
+            keys.append(Key(secret: EncryptionKey([UInt8](secret)), id: id))
         }
         guard !keys.isEmpty else {
             throw StoreError(

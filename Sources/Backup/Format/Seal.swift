@@ -1,5 +1,4 @@
-import Crypto
-import FoundationEssentials
+import Cryptography
 import Hex
 
 /// How sealed objects look (AES-256-GCM):
@@ -17,23 +16,20 @@ enum Seal {
     static let magic = Array("ETCDSEAL".utf8)
     static let version: UInt8 = 1
     static let frameBytes = 1 << 20
-    static let tagBytes = 16
-    static let wrappedBytes = 12 + 32 + tagBytes
+    static let tagBytes: Int = EncryptionKey.tagBytes
+    static let wrappedBytes: Int = EncryptionKey.nonceBytes + EncryptionKey.byteCount + tagBytes
     static let headerBytes = magic.count + 1 + KeyRing.idBytes + wrappedBytes
 
-    static func nonce(_ number: UInt64, isLast: Bool) -> AES.GCM.Nonce {
+    static func nonce(_ number: UInt64, isLast: Bool) -> [UInt8] {
         let digits = (0..<8).map { UInt8(truncatingIfNeeded: number >> (56 - 8 * UInt64($0))) }
-        let bytes: [UInt8] = [isLast ? 1 : 0, 0, 0, 0] + digits
-        guard let nonce = try? AES.GCM.Nonce(data: bytes) else {
-            fatalError("invalid nonce of \(bytes.count) bytes")
-        }
-        return nonce
+        let start: [UInt8] = [isLast ? 1 : 0, 0, 0, 0]
+        return start + digits
     }
 }
 
 /// Seals bytes as they come.
 struct Sealer {
-    private let secret = SymmetricKey(size: .bits256)
+    private let secret: EncryptionKey
     private let context: [UInt8]
     private var number: UInt64 = 0
     private var buffer: [UInt8] = []
@@ -44,16 +40,11 @@ struct Sealer {
     init(_ key: KeyRing.Key, context: String) {
         self.context = Array(context.utf8)
         let start = Seal.magic + [Seal.version] + key.id
-        let bytes = unsafe secret.withUnsafeBytes { unsafe Array($0) }
-        guard
-            let box = try? AES.GCM.seal(
-                bytes,
-                using: key.secret,
-                authenticating: start + self.context
-            ),
-            let wrapped = box.combined
-        else { fatalError("cannot encrypt the object key") }
-        header = start + wrapped
+        let bytes = secureRandomBytes(count: EncryptionKey.byteCount)
+        let nonce = secureRandomBytes(count: EncryptionKey.nonceBytes)
+        let wrapped = key.secret.encrypt(bytes, nonce: nonce, authenticating: start + self.context)
+        secret = EncryptionKey(bytes)
+        header = start + nonce + wrapped
     }
 
     mutating func add(_ bytes: [UInt8]) -> [UInt8] {
@@ -74,10 +65,7 @@ struct Sealer {
     private mutating func seal(_ frame: ArraySlice<UInt8>, isLast: Bool) -> [UInt8] {
         let nonce = Seal.nonce(number, isLast: isLast)
         number += 1
-        guard
-            let box = try? AES.GCM.seal(frame, using: secret, nonce: nonce, authenticating: context)
-        else { fatalError("cannot encrypt a frame") }
-        return Array(box.ciphertext) + Array(box.tag)
+        return secret.encrypt(Array(frame), nonce: nonce, authenticating: context)
     }
 }
 
@@ -85,7 +73,7 @@ struct Sealer {
 struct Unsealer {
     private let ring: KeyRing
     private let context: [UInt8]
-    private var secret: SymmetricKey?
+    private var secret: EncryptionKey?
     private var number: UInt64 = 0
     private var buffer: [UInt8] = []
 
@@ -114,7 +102,7 @@ struct Unsealer {
 
     mutating func finish() throws(StoreError) -> [UInt8] { try open(buffer[...], isLast: true) }
 
-    private func readHeader(_ header: [UInt8]) throws(StoreError) -> SymmetricKey {
+    private func readHeader(_ header: [UInt8]) throws(StoreError) -> EncryptionKey {
         let start = Seal.magic.count + 1
         guard header.starts(with: Seal.magic) else {
             throw StoreError(.damaged, "the object should be encrypted but is not")
@@ -132,10 +120,12 @@ struct Unsealer {
         }
         let wrapped = header[(start + KeyRing.idBytes)...]
         let known = Array(header[..<(start + KeyRing.idBytes)]) + context
-        guard let box = try? AES.GCM.SealedBox(combined: wrapped),
-            let secret = try? AES.GCM.open(box, using: key.secret, authenticating: known)
-        else { throw Unsealer.altered }
-        return SymmetricKey(data: secret)
+        let nonce = Array(wrapped.prefix(EncryptionKey.nonceBytes))
+        let encrypted = Array(wrapped.dropFirst(EncryptionKey.nonceBytes))
+        guard let bytes = key.secret.decrypt(encrypted, nonce: nonce, authenticating: known) else {
+            throw Unsealer.altered
+        }
+        return EncryptionKey(bytes)
     }
 
     private mutating func open(
@@ -147,16 +137,9 @@ struct Unsealer {
         }
         let nonce = Seal.nonce(number, isLast: isLast)
         number += 1
-        let text = frame.dropLast(Seal.tagBytes)
-        guard
-            let box = try? AES.GCM.SealedBox(
-                nonce: nonce,
-                ciphertext: text,
-                tag: frame.suffix(Seal.tagBytes)
-            ),
-            let opened = try? AES.GCM.open(box, using: secret, authenticating: context)
+        guard let opened = secret.decrypt(Array(frame), nonce: nonce, authenticating: context)
         else { throw Unsealer.altered }
-        return Array(opened)
+        return opened
     }
 
     private static let altered = StoreError(

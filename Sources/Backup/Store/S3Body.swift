@@ -1,4 +1,4 @@
-import Crypto
+import Cryptography
 import FoundationEssentials
 import HTTPClient
 import Hex
@@ -15,7 +15,7 @@ struct S3Body {
     init(_ bytes: [UInt8]) {
         content = HTTPBody(bytes)
         sha256 = hexadecimal(SHA256.hash(data: bytes))
-        md5 = Data(Insecure.MD5.hash(data: bytes)).base64EncodedString()
+        md5 = Data(MD5.hash(data: bytes)).base64EncodedString()
     }
 
     /// A range of a file, which is read twice rather than held in memory.
@@ -24,7 +24,7 @@ struct S3Body {
             try file.read(at: start + offset, count: maxCount)
         }
         var sha256Hasher = SHA256()
-        var md5Hasher = Insecure.MD5()
+        var md5Hasher = MD5()
         var offset: Int64 = 0
         do throws(DiskError) {
             while offset < count {

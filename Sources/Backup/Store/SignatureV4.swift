@@ -1,5 +1,5 @@
 package import ClusterAPI
-import Crypto
+import Cryptography
 import FoundationEssentials
 package import HTTPClient
 import Hex
@@ -77,8 +77,6 @@ package struct SignatureV4 {
     }
 
     private static func hmac(_ text: String, key: [UInt8]) -> [UInt8] {
-        let secret = SymmetricKey(data: key)
-        let code = HMAC<SHA256>.authenticationCode(for: Array(text.utf8), using: secret)
-        return Array(code)
+        hmacSHA256(of: Array(text.utf8), key: key)
     }
 }

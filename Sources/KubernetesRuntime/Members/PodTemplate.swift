@@ -1,5 +1,5 @@
 package import ClusterAPI
-import Crypto
+import Cryptography
 import Hex
 import KubernetesAPI
 package import Planning

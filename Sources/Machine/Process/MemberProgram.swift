@@ -1,7 +1,7 @@
 import Backup
 package import ClusterAPI
 package import Controller
-import Crypto
+import Cryptography
 import Glibc
 import Hex
 import Planning

@@ -1,4 +1,4 @@
-import Crypto
+import Cryptography
 package import Storage
 
 /// The SHA-256 that `Maintenance.Snapshot` sends behind the database, and that a snapshot file that
@@ -11,7 +11,7 @@ package enum SnapshotChecksum: Hashable, Sendable {
     case wrong(expected: [UInt8], found: [UInt8])
 
     /// The bytes of a checksum.
-    package static let size = SHA256.byteCount
+    package static let size: Int = SHA256.byteCount
 
     /// What stands behind the database of this file, compared with the database.
     package init(of file: any DiskFile) throws(DiskError) {
@@ -44,6 +44,6 @@ package enum SnapshotChecksum: Hashable, Sendable {
             hash.update(data: bytes)
             at += Int64(bytes.count)
         }
-        return Array(hash.finalize())
+        return hash.finalize()
     }
 }

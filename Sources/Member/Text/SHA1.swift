@@ -1,10 +1,10 @@
-import Crypto
+import Cryptography
 
 /// SHA-1, for ids only: etcd derives them from peer URLs and the token.
 enum SHA1 {
     /// The digest's first 8 bytes as a big-endian number.
     static func id(of message: [UInt8]) -> UInt64 {
-        Insecure.SHA1.hash(data: message).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        Cryptography.SHA1.hash(data: message).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }
 

@@ -1,4 +1,4 @@
-import Crypto
+import Cryptography
 
 /// The ids that a cluster and its first members will give themselves.
 ///
@@ -22,6 +22,6 @@ package struct ExpectedIdentity: Hashable, Sendable {
     }
 
     private static func id(of message: [UInt8]) -> UInt64 {
-        Insecure.SHA1.hash(data: message).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        SHA1.hash(data: message).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }

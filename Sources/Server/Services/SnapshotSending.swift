@@ -1,4 +1,4 @@
-import Crypto
+import Cryptography
 import EtcdProto
 import FoundationEssentials
 import GRPC
@@ -185,7 +185,7 @@ final class SnapshotSending {
     }
 
     private func sendChecksum() {
-        send(blob: Array(checksum.finalize())[...])
+        send(blob: checksum.finalize()[...])
         checksum = SHA256()
         guard !isOver else { return }
         loop.backend.timings.snapshots.observe(startTime.secondsAgo)
