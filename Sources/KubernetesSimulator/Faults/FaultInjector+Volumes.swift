@@ -63,7 +63,7 @@ extension FaultInjector {
             return true
         }
         do throws(DiskError) {
-            // A record that was rolled back can name data that is in the trash already.
+            // The record can claim a log that the volume no longer has.
             guard try volume.disk.status(volume.data) != nil else { return true }
             try volume.disk.removeAll(volume.data)
             try volume.disk.syncDirectory(Path.parent(of: volume.data))
