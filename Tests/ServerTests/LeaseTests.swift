@@ -169,6 +169,8 @@ extension RunningMembers {
                 let leader = try await cluster.leader()
                 for index in [leader, (leader + 1) % 3] {
                     let client = await cluster.client(index)
+                    // The list is local, so a linearizable read lets a follower catch up first.
+                    _ = try await client.range(RangeRequest("k"))
                     let ids = try await client.leaseLeases().leases.map(\.id)
                     #expect(ids.isEmpty)
                     for id in 1...20 as ClosedRange<Int64> {
