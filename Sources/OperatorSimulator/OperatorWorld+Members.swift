@@ -28,8 +28,7 @@ extension OperatorWorld: MemberWorld {
     /// What a member's program does first.
     func boot(_ process: SimulatedProcess) {
         let data = process.data
-        // A file system that is lost between the operator's last look and this moment: nobody but
-        // the member could notice, and it is taken to do so.
+        // Only the member can notice a file system lost since the operator's last observation.
         if isHidden(data) { return end(process, .code(73), "no such file or directory") }
         if isUnreadable(data) { return end(process, .code(74), "input/output error") }
         if isFull { return end(process, .code(76), "no space left on device") }
@@ -37,7 +36,7 @@ extension OperatorWorld: MemberWorld {
             return end(process, .code(69), "bind: address already in use")
         }
         do {
-            // Nobody begins a member by hand in a place that was empty by then.
+            // A simulated user does not start a member on an empty directory.
             if process.parent == 0, try disk.status(Replica.folder(data)) == nil {
                 return end(process, .code(1), "there is no log")
             }
@@ -80,7 +79,7 @@ extension OperatorWorld: MemberWorld {
         }
         let owner = String(decoding: try disk.read(mark), as: UTF8.self)
         if owner == process.engine { return true }
-        // Whoever starts a copy by hand may take the wrong program.
+        // A user may start a copy with the wrong binary; the operator must not.
         if process.parent > 0 { checker.mixesEngines(process, owner) }
         return false
     }

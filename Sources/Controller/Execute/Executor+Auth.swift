@@ -1,7 +1,7 @@
 import ClusterAPI
 import Planning
 
-/// The steps of managed authentication. Each finds out anew which logins work, so it continues
+/// The steps of managed authentication. Each checks again which logins work, so it continues
 /// wherever an earlier attempt ended.
 extension Executor {
     /// Gives the managed users their passwords and the root role, then enables authentication.

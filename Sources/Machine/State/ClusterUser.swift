@@ -10,7 +10,7 @@ import Storage
 
 extension ClusterDirectory {
     /// The user that the operator logs in as: the one in `spec.auth.credentialsFile`, or else its
-    /// own. Nil if there is neither. Both are read anew each time.
+    /// own. Nil if there is neither. Both are reread each time.
     package func user() throws(OperatorError) -> EtcdUser? {
         if let path = try resourceWithoutStatus()?.spec.auth.credentialsFile {
             return try etcdUser(at: path)
