@@ -41,8 +41,10 @@ final class TestServer: Sendable {
         port = listener.localAddress?.port ?? 0
     }
 
-    /// Starts a server; `adjust` may change what it allows.
+    /// Starts a server; `adjust` may change what it allows. With an inbox, the methods run on the
+    /// loop of that.
     static func start(
+        relayingTo inbox: LoopInbox? = nil,
         _ adjust: @escaping @Sendable (inout GRPCServerConfiguration) -> Void = { _ in }
     ) async throws -> TestServer {
         let notes = Notes()
@@ -50,12 +52,21 @@ final class TestServer: Sendable {
         let children = try await loop.submit {
             NIOLoopBound(Children(), eventLoop: loop)
         }.get()
+        let address = try await inbox.map { inbox in
+            inbox.eventLoop.submit {
+                let methods = GRPCServerConfiguration(router: TestRouter(notes: notes))
+                let paths = ["Unary", "Never", "Expand", "Chat", "Stuck"].map { "/test.Echo/\($0)" }
+                return RelayServer(methods, paths: paths, inbox: inbox, connectionLoop: loop)
+                    .address
+            }
+        }?.get()
         let listener = try await ServerBootstrap(group: loop)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     var configuration = GRPCServerConfiguration(router: TestRouter(notes: notes))
+                    if let address { configuration.router = RelayRouter(to: address) }
                     adjust(&configuration)
                     let handler = GRPCServerHandler(configuration: configuration)
                     children.value.handlers.append(handler)

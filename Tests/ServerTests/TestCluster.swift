@@ -65,6 +65,8 @@ actor TestCluster {
         members[index] = try await MemberServer.start(
             try settings(arguments(index) + extra),
             eventLoop: loops[index],
+            // Both ways of serving connections get used.
+            clientLoops: index % 2 == 0 ? MultiThreadedEventLoopGroup.singleton : nil,
             logger: Logger(label: name(index)) { _ in
                 LineLogHandler(level: .error, asJSON: false)
             },

@@ -1,7 +1,7 @@
 package import NIOCore
 
 /// The client's side of a call that `LocalClient` opened. It lives until it ends or is canceled.
-package final class LocalCall {
+package final class LocalCall: IndirectClient {
     let path: String
     let origin: CallOrigin
     let maxRequestSize: Int
@@ -34,14 +34,7 @@ package final class LocalCall {
     }
 
     /// Sends a request. The caller must bound how much it sends: unread requests are all kept.
-    package func send(_ message: ByteBuffer) {
-        // Framed as on the wire, so that both kinds of call pass the same checks.
-        var frame = ByteBuffer()
-        frame.writeInteger(0 as UInt8)
-        frame.writeInteger(UInt32(clamping: message.readableBytes))
-        frame.writeImmutableBuffer(message)
-        served?.received(frame)
-    }
+    package func send(_ message: ByteBuffer) { served?.received(message: message) }
 
     /// Tells the method that no more requests follow.
     package func finishSending() { served?.receivedEnd() }
@@ -99,6 +92,8 @@ package final class LocalCall {
         self.status = status
         deliverSoon()
     }
+
+    func consumed(_ count: Int) {}
 
     private func deliverSoon() {
         guard !isDeliveryDue else { return }

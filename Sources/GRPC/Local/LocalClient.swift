@@ -53,7 +53,7 @@ package struct LocalClient {
 }
 
 /// What a method learns about the client of a local call.
-package struct CallOrigin {
+package struct CallOrigin: Sendable {
     package var metadata: Metadata = [:]
     package var peerCertificate: PeerCertificate?
     package var remoteAddress: SocketAddress?

@@ -14,9 +14,11 @@ package class ServerCall {
     /// Called once if the call is cancelled before it was answered.
     package final var onCancel: (() -> Void)?
 
+    /// The status with which `abort` ended the call.
+    private(set) final var abortStatus: GRPCStatus?
     /// A call has either a connection or a client in this process.
     final let connection: ServerConnection?
-    final let local: LocalCall?
+    final let local: (any IndirectClient)?
     final let id: Int32
     final var slot = 0
     final var reader: MessageReader
@@ -50,7 +52,7 @@ package class ServerCall {
         local = nil
     }
 
-    init(_ local: LocalCall) {
+    init(_ local: some IndirectClient) {
         path = local.path
         metadata = local.origin.metadata
         ownSize = 0
@@ -94,6 +96,7 @@ package class ServerCall {
     package final func abort(_ status: GRPCStatus) {
         guard !isOver else { return }
         let notify = onCancel
+        abortStatus = status
         end(status, [:])
         isCancelled = true
         letGo()

@@ -1,9 +1,12 @@
 import NIOCore
+import TLS
 
 /// The server's side of gRPC on one HTTP/2 connection: makes calls of streams.
 final class ServerConnection: HTTP2Connection {
     let configuration: GRPCServerConfiguration
     private(set) var remoteAddress: SocketAddress?
+    /// First read by a call, so after the handshake.
+    private(set) lazy var peerCertificate = context?.channel.tlsPeerCertificate
     private var request: RequestHead
     private var calls = SlotTable<ServerCall>()
     private var heldBytes = 0

@@ -25,7 +25,7 @@ package final class ServerStream: ServerCall {
         super.init(head, connection, limit: connection.configuration.maxReceiveMessageSize)
     }
 
-    override init(_ local: LocalCall) { super.init(local) }
+    override init(_ local: some IndirectClient) { super.init(local) }
 
     /// Octets sent by the application that have not left for the socket yet.
     package var bufferedBytes: Int { local?.bufferedBytes ?? queue.bytes }
@@ -124,7 +124,10 @@ package final class ServerStream: ServerCall {
     }
 
     /// Returns flow control credit to the client.
-    private func consume(_ count: Int) { connection?.consume(id, count) }
+    private func consume(_ count: Int) {
+        connection?.consume(id, count)
+        local?.consumed(count)
+    }
 
     /// Counts what is kept here against what the connection may keep.
     private func settleHeldBytes() {

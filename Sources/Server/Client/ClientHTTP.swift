@@ -10,7 +10,7 @@ final class ClientHTTP {
 
     private let settings: HTTPSettings
     private let gateway: Gateway?
-    private let identifiesByCertificate: () -> Bool
+    private let identifiesByCertificate: (@escaping (Bool) -> Void) -> Void
 
     /// - Parameter identifiesByCertificate: Whether a certificate's common name is a user name for
     ///   gRPC calls at present.
@@ -18,7 +18,7 @@ final class ClientHTTP {
         _ settings: HTTPSettings,
         _ configuration: GRPCServerConfiguration,
         eventLoop: any EventLoop,
-        identifiesByCertificate: @escaping () -> Bool
+        identifiesByCertificate: @escaping (@escaping (Bool) -> Void) -> Void
     ) {
         self.settings = settings
         gateway = settings.servesGateway ? Gateway(configuration, eventLoop: eventLoop) : nil
@@ -32,8 +32,13 @@ final class ClientHTTP {
         return HTTPExchange(
             onHead: { head, _ in self.receive(head, channel) },
             onRequest: { head, body, reply in
-                // A finished response lets the next pipelined request start from within `serve`.
-                if let call = self.serve(head, body, channel, otherRoutes, reply) { current = call }
+                self.check(head, channel) { rejection in
+                    if let rejection { return reply(rejection) }
+                    guard channel.isActive else { return }
+                    // A finished response lets the next pipelined request start within `serve`.
+                    let call = self.serve(head, body, channel, otherRoutes, reply)
+                    if let call { current = call }
+                }
             },
             onClosed: { _ in current?.cancel() }
         )
@@ -59,10 +64,6 @@ final class ClientHTTP {
         _ otherRoutes: Routes,
         _ reply: @escaping (HTTPAnswer) -> Void
     ) -> GatewayCall? {
-        if let rejection = rejection(of: head, channel) {
-            reply(rejection)
-            return nil
-        }
         let cors = corsHeaders(head)
         let send: (HTTPAnswer) -> Void = { answer in
             var answer = answer
@@ -80,17 +81,24 @@ final class ClientHTTP {
         return nil
     }
 
-    private func rejection(of head: HTTPRequestHead, _ channel: any Channel) -> HTTPAnswer? {
+    /// Calls back with the response that rejects the request, or nil.
+    private func check(
+        _ head: HTTPRequestHead,
+        _ channel: any Channel,
+        _ done: @escaping (HTTPAnswer?) -> Void
+    ) {
         let commonName = channel.tlsPeerCertificate?.commonName ?? ""
-        if !commonName.isEmpty, gateway != nil, Gateway.routeName(of: head) != nil,
-            identifiesByCertificate()
-        {
-            let text = """
-                CommonName of client sending a request against gateway will be ignored and not \
-                used as expected
-                """
-            return .error(.badRequest, text)
+        guard !commonName.isEmpty, gateway != nil, Gateway.routeName(of: head) != nil else {
+            return done(hostRejection(of: head, channel))
         }
+        let text = """
+            CommonName of client sending a request against gateway will be ignored and not used as \
+            expected
+            """
+        identifiesByCertificate { done($0 ? .error(.badRequest, text) : nil) }
+    }
+
+    private func hostRejection(of head: HTTPRequestHead, _ channel: any Channel) -> HTTPAnswer? {
         // The list guards against DNS rebinding, which TLS prevents by itself.
         guard let allowed = settings.allowedHosts, !Self.usesTLS(channel) else { return nil }
         let host = Self.hostName(head.headers.first(name: "host") ?? "")

@@ -2,7 +2,7 @@ import GRPC
 import NIOCore
 import NIOHTTP1
 
-/// What a connection to the client port becomes, and all of them together.
+/// What a connection to the client port becomes, and all those of one event loop together.
 final class ClientPort {
     /// What a listener serves.
     enum Role: Sendable {
@@ -15,7 +15,7 @@ final class ClientPort {
 
     private let configuration: GRPCServerConfiguration
     private let flushQueue: FlushQueue
-    private let endpoints: HealthEndpoints
+    private let routes: ClientHTTP.Routes
     private let http: ClientHTTP
     private var servers: [ObjectIdentifier: GRPCServerHandler] = [:]
     private var channels: [ObjectIdentifier: any Channel] = [:]
@@ -24,15 +24,15 @@ final class ClientPort {
     /// No route of HTTP/1.1 but the gateway's takes more.
     static let maxBodyBytes = 64 << 10
 
-    init(
-        configuration: GRPCServerConfiguration,
-        endpoints: HealthEndpoints,
-        http: ClientHTTP,
-        eventLoop: any EventLoop
-    ) {
-        self.configuration = configuration
-        self.endpoints = endpoints
-        self.http = http
+    init(_ services: ClientServices, _ settings: Settings, eventLoop: any EventLoop) {
+        configuration = GRPCServerConfiguration(settings, router: services.router)
+        routes = services.routes
+        http = ClientHTTP(
+            settings.http,
+            configuration,
+            eventLoop: eventLoop,
+            identifiesByCertificate: services.identifiesByCertificate
+        )
         flushQueue = FlushQueue(eventLoop: eventLoop)
     }
 
@@ -65,7 +65,7 @@ final class ClientPort {
                 let isServed = ["metrics", "health", "livez", "readyz"].contains(String(route))
                 return isServed ? .readBody(limit: Self.maxBodyBytes) : .answer(.notFound)
             },
-            onRequest: { head, _, reply in self.endpoints.answer(head, reply) },
+            onRequest: { head, _, reply in self.routes(head, reply) },
             onClosed: { _ in }
         )
         try channel.pipeline.syncOperations.configureHTTPServerPipeline()
@@ -79,7 +79,7 @@ final class ClientPort {
     }
 
     private func installHTTP(_ channel: any Channel) throws {
-        let exchange = http.exchange(on: channel, otherRoutes: endpoints.answer)
+        let exchange = http.exchange(on: channel, otherRoutes: routes)
         try channel.pipeline.syncOperations.configureHTTPServerPipeline()
         try channel.pipeline.syncOperations.addHandler(exchange)
     }
@@ -97,7 +97,6 @@ final class ClientPort {
     }
 
     func closeAll() {
-        whenEmpty = nil
         for channel in channels.values { channel.close(promise: nil) }
     }
 }

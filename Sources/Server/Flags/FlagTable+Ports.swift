@@ -20,6 +20,13 @@ extension FlagTable {
             "Additional URLs that serve only /metrics, /health, /livez and /readyz."
         ),
         Flag("socket-reuse-port", .boolean, "false", "Set SO_REUSEPORT on TCP listeners."),
+        Flag(
+            "client-threads",
+            .text,
+            "auto",
+            "Threads for the TLS and HTTP/2 of clients, 0 to 64; auto is the number of cores "
+                + "minus 2, at most 8."
+        ),
     ]
 
     private static func certificates(_ side: TLSFlags.Side) -> [Flag] {

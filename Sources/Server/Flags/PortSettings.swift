@@ -1,9 +1,13 @@
+import NIOCore
+
 /// The additional listeners and the TLS flags, checked against all listen URLs.
 struct PortSettings: Sendable {
     /// If there are any, the client URLs serve only gRPC.
     let httpURLs: [ListenURL]
     let metricsURLs: [ListenURL]
     let reusesPort: Bool
+    /// With none, the member's own loop serves the connections.
+    let clientThreads: Int
     let clientTLS: TLSFlags
     let peerTLS: TLSFlags
     private(set) var warnings: [String]
@@ -12,6 +16,7 @@ struct PortSettings: Sendable {
         httpURLs = try Self.optionalURLs(flags, "listen-client-http-urls")
         metricsURLs = try Self.optionalURLs(flags, "listen-metrics-urls")
         reusesPort = flags.isOn("socket-reuse-port")
+        clientThreads = try Self.threadCount(flags.value("client-threads"))
         clientTLS = try TLSFlags(flags, side: .client)
         peerTLS = try TLSFlags(flags, side: .peer)
         warnings = clientTLS.warnings + peerTLS.warnings
@@ -35,6 +40,19 @@ struct PortSettings: Sendable {
                 remedy: "use different addresses, or remove --listen-client-http-urls"
             )
         }
+    }
+
+    private static func threadCount(_ text: String) throws(Fatal) -> Int {
+        // The member's loop and its disk threads need about two cores.
+        if text == "auto" { return min(max(System.coreCount - 2, 0), 8) }
+        guard let count = Int(text), (0...64).contains(count) else {
+            throw Fatal(
+                .configuration,
+                "invalid value \(JSONText.string(text)) for --client-threads",
+                remedy: "use auto, or a number from 0 to 64"
+            )
+        }
+        return count
     }
 
     private static func optionalURLs(

@@ -9,6 +9,7 @@ final class Gateway {
     let client: LocalClient
 
     /// etcd's gateway uses one gRPC connection, so `--max-concurrent-streams` limits all its calls.
+    /// Here each event loop has a gateway, and with it that limit.
     private var freeSlots: Int
     private var waiting: [GatewayCall] = []
 

@@ -29,11 +29,16 @@ struct GatewayRoute: Sendable {
 
     /// The route of the part of a path after `/v3/`.
     static func named(_ name: String) -> GatewayRoute? {
-        for table in [keys, administration, auth, concurrency] {
+        for table in tables {
             if let route = table[name] { return route }
         }
         return nil
     }
+
+    /// The paths of all gRPC methods of etcd's own services.
+    static var methods: [String] { Set(tables.flatMap { $0.values.map(\.method) }).sorted() }
+
+    private static let tables = [keys, administration, auth, concurrency]
 
     private static let keys: [String: GatewayRoute] = [
         "kv/range": Self("etcdserverpb.KV/Range", RangeRequest.self, RangeResponse.self),

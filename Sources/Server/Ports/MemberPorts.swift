@@ -12,6 +12,8 @@ struct MemberPorts: Sendable {
         var socketTLS: TLSContext?
         /// Nil for peers.
         let role: ClientPort.Role?
+        /// Nil keeps the connections on the member's loop.
+        var threads: ClientThreads?
 
         /// The context of the socket that these URLs share; nil if it serves only plaintext.
         func context(for urls: [ListenURL]) -> TLSContext? {
@@ -31,16 +33,18 @@ struct MemberPorts: Sendable {
         _ settings: Settings,
         _ security: PortSecurity,
         _ gate: NIOLoopBoundBox<Gate>,
+        _ threads: ClientThreads?,
         on eventLoop: any EventLoop
     ) async throws(Fatal) -> MemberPorts {
         var listeners: [Listener] = []
-        for group in groups(settings, security) {
+        for group in groups(settings, security, threads) {
             do throws(Fatal) {
                 let listener = try await Listener.bind(
                     group.urls,
                     flag: group.flag,
                     reusesPort: settings.ports.reusesPort,
-                    on: eventLoop
+                    on: eventLoop,
+                    connectionLoops: group.threads?.group ?? eventLoop
                 ) { channel, urls in
                     let detector = TLSDetector(
                         context: group.context(for: urls),
@@ -50,6 +54,9 @@ struct MemberPorts: Sendable {
                     )
                     try channel.pipeline.syncOperations.addHandler(detector)
                     guard let role = group.role else { return try gate.value.acceptPeer(channel) }
+                    if let threads = group.threads {
+                        return try threads.accept(channel, role: role)
+                    }
                     try gate.value.acceptClient(channel, role: role)
                 }
                 listeners.append(listener)
@@ -61,7 +68,11 @@ struct MemberPorts: Sendable {
         return MemberPorts(listeners: listeners)
     }
 
-    private static func groups(_ settings: Settings, _ security: PortSecurity) -> [Group] {
+    private static func groups(
+        _ settings: Settings,
+        _ security: PortSecurity,
+        _ threads: ClientThreads?
+    ) -> [Group] {
         let ports = settings.ports
         let clientRole: ClientPort.Role = ports.httpURLs.isEmpty ? .grpcAndHTTP : .grpc
         return [
@@ -76,7 +87,8 @@ struct MemberPorts: Sendable {
                 flag: "listen-client-urls",
                 urls: settings.listenClientURLs,
                 tls: security.clients,
-                role: clientRole
+                role: clientRole,
+                threads: threads
             ),
             Group(
                 flag: "listen-client-http-urls",

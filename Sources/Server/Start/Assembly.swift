@@ -1,5 +1,4 @@
 import EtcdProto
-import GRPC
 import Keyspace
 import Logging
 import Member
@@ -20,6 +19,7 @@ final class Assembly {
         let remotes: [MemberInfo]
         let dialer: PeerDialer
         let eventLoop: any EventLoop
+        let clientThreads: ClientThreads?
         let logger: Logger
         let onFatal: @Sendable (Fatal) -> Void
         let diskTimings = DiskTimings()
@@ -28,7 +28,8 @@ final class Assembly {
     let identity: Identity
     let loop: MemberLoop
     let watches: WatchService
-    let clientPort: ClientPort
+    private let clientPort: ClientPort
+    private let clientThreads: ClientThreads?
     let peerPort: PeerPort
     let monitor: CorruptionMonitor
     private let readyTime: TimeAmount
@@ -75,10 +76,13 @@ final class Assembly {
         let calls = ServiceCalls(loop: loop, auth: auth)
         watches = WatchService(
             calls,
-            maxRequestBytes: Self.maxMessageBytes(settings),
+            maxRequestBytes: settings.maxMessageBytes,
             progressNanoseconds: settings.watchProgressNanoseconds
         )
-        clientPort = Self.makeClientPort(calls, watches, settings)
+        let services = ClientServices(calls, watches, settings)
+        clientPort = ClientPort(services, settings, eventLoop: plan.eventLoop)
+        clientThreads = plan.clientThreads
+        clientThreads?.open(services, settings)
     }
 
     func start(_ remotes: [MemberInfo]) {
@@ -88,6 +92,21 @@ final class Assembly {
         loop.eventLoop.assumeIsolated().scheduleTask(in: readyTime) { self.promiseToServe() }
     }
 
+    func acceptClient(_ channel: any Channel, role: ClientPort.Role) throws {
+        try clientPort.accept(channel, role: role)
+    }
+
+    /// Lets open calls finish and takes no new ones; calls back when all clients have gone.
+    func drainClients(_ done: @escaping () -> Void) {
+        let others = clientThreads?.drain() ?? loop.eventLoop.makeSucceededVoidFuture()
+        clientPort.drain { others.assumeIsolated().whenComplete { _ in done() } }
+    }
+
+    func closeClients() {
+        clientPort.closeAll()
+        clientThreads?.closeAll()
+    }
+
     /// A cluster without a quorum may come back when others are started, and whoever starts them
     /// may wait for this one's word first.
     private func promiseToServe() {
@@ -95,49 +114,5 @@ final class Assembly {
         loop.logger.warning("timed out waiting for the ready notification")
         loop.onReady = nil
         ready()
-    }
-
-    /// As much more than a request as etcd allows for what goes around it.
-    private static func maxMessageBytes(_ settings: Settings) -> Int {
-        settings.maxRequestBytes + (512 << 10)
-    }
-
-    private static func makeClientPort(
-        _ calls: ServiceCalls,
-        _ watches: WatchService,
-        _ settings: Settings
-    ) -> ClientPort {
-        let loop = calls.loop
-        let router = EtcdRouter(
-            kv: KVService(calls, maxOperations: settings.maxTransactionOperations),
-            watch: watches,
-            cluster: ClusterService(calls),
-            maintenance: MaintenanceService(calls, announced: settings.announced),
-            auth: AuthService(calls, bcryptCost: settings.auth.bcryptCost),
-            lease: LeaseService(calls)
-        )
-        var configuration = GRPCServerConfiguration(router: router)
-        configuration.maxReceiveMessageSize = maxMessageBytes(settings)
-        configuration.maxConcurrentStreams = settings.maxConcurrentStreams
-        configuration.keepalive.minTime = .nanoseconds(settings.keepaliveMinimumNanoseconds)
-        configuration.keepalive.timeout = .nanoseconds(settings.keepaliveTimeoutNanoseconds)
-        if settings.keepaliveIntervalNanoseconds > 0 {
-            configuration.keepalive.time = .nanoseconds(settings.keepaliveIntervalNanoseconds)
-        }
-        let measured = MeasuredRouter(
-            LayeredRouter(over: configuration, calls),
-            timesCalls: settings.hasExtensiveMetrics
-        )
-        configuration.router = measured
-        let metrics = MetricsEndpoint(loop: loop, watches: watches, router: measured)
-        let http = ClientHTTP(settings.http, configuration, eventLoop: loop.eventLoop) {
-            settings.trustsClientCommonName && loop.member.keyspace.auth.isEnabled
-        }
-        return ClientPort(
-            configuration: configuration,
-            endpoints: HealthEndpoints(loop: loop, announced: settings.announced, metrics: metrics),
-            http: http,
-            eventLoop: loop.eventLoop
-        )
     }
 }

@@ -24,6 +24,6 @@ final class Gate {
 
     func acceptClient(_ channel: any Channel, role: ClientPort.Role) throws {
         guard let assembly else { return channel.close(promise: nil) }
-        try assembly.clientPort.accept(channel, role: role)
+        try assembly.acceptClient(channel, role: role)
     }
 }

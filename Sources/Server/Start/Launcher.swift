@@ -101,10 +101,13 @@ package enum Launcher {
             end(with: fatal, logger: logger)
         }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let threads = settings.ports.clientThreads
         do throws(Fatal) {
             let server = try await MemberServer.start(
                 settings,
                 eventLoop: group.next(),
+                clientLoops: threads > 0
+                    ? MultiThreadedEventLoopGroup(numberOfThreads: threads) : nil,
                 logger: logger,
                 // Nothing may go on after this: what is in memory may not be what is on disk.
                 onFatal: { fatal in fail(fatal) }

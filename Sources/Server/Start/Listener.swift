@@ -15,12 +15,13 @@ final class Listener: Sendable {
     }
 
     /// Binds all URLs of a flag. URLs that differ only in their scheme share one socket.
-    /// `accept` runs on the loop for every connection, with the URLs of its socket.
+    /// `accept` runs for every connection, on one of `connectionLoops`, with the URLs of its socket.
     static func bind(
         _ urls: [ListenURL],
         flag: String,
         reusesPort: Bool,
         on eventLoop: any EventLoop,
+        connectionLoops: any EventLoopGroup,
         accept: @escaping @Sendable (any Channel, [ListenURL]) throws -> Void
     ) async throws(Fatal) -> Listener {
         var channels: [any Channel] = []
@@ -28,7 +29,7 @@ final class Listener: Sendable {
         for url in urls {
             guard bound.insert(url.address).inserted else { continue }
             let sharing = urls.filter { $0.address == url.address }
-            let bootstrap = ServerBootstrap(group: eventLoop)
+            let bootstrap = ServerBootstrap(group: eventLoop, childGroup: connectionLoops)
                 .serverChannelOption(.backlog, value: 1_024)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .serverChannelOption(.autoRead, value: false)

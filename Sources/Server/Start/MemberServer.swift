@@ -26,10 +26,13 @@ package final class MemberServer: Sendable {
 
     /// Starts a member on one event loop and returns when it listens; it serves once it has found
     /// the others, which the log says. `onFatal` is told, on the loop, when it cannot go on.
+    ///
+    /// - Parameter clientLoops: Other loops for the connections of `--listen-client-urls`.
     package static func start(
         _ settings: Settings,
         disk: any Disk = FileDisk(),
         eventLoop: any EventLoop,
+        clientLoops: (any EventLoopGroup)? = nil,
         logger: Logger,
         onFatal: @escaping @Sendable (Fatal) -> Void
     ) async throws(Fatal) -> MemberServer {
@@ -41,7 +44,9 @@ package final class MemberServer: Sendable {
         }
         let gate = NIOLoopBoundBox.makeBoxSendingValue(Gate(), eventLoop: eventLoop)
         let security = try PortSecurity(settings, disk: disk, logger: logger)
-        let ports = try await MemberPorts.bind(settings, security, gate, on: eventLoop)
+        var threads: ClientThreads?
+        if let clientLoops { threads = try await ClientThreads(clientLoops, memberLoop: eventLoop) }
+        let ports = try await MemberPorts.bind(settings, security, gate, threads, on: eventLoop)
         ports.acceptPeers()
         do throws(Fatal) {
             let directory: DataDirectory
@@ -66,6 +71,7 @@ package final class MemberServer: Sendable {
                 remotes: start?.peers ?? [],
                 dialer: security.dialer,
                 eventLoop: eventLoop,
+                clientThreads: threads,
                 logger: logger,
                 onFatal: onFatal
             )
@@ -191,12 +197,11 @@ package final class MemberServer: Sendable {
         await ports.close()
         let drained = eventLoop.makePromise(of: Void.self)
         eventLoop.execute {
-            let port = assembly.value.clientPort
-            port.drain { drained.succeed() }
+            assembly.value.drainClients { drained.succeed() }
             // They would go on for ever.
             assembly.value.watches.stop()
             assembly.value.loop.eventLoop.assumeIsolated().scheduleTask(in: Self.drainTime) {
-                port.closeAll()
+                assembly.value.closeClients()
                 drained.succeed()
             }
         }
@@ -218,7 +223,7 @@ package final class MemberServer: Sendable {
         let assembly = assembly
         let halted = eventLoop.submit {
             assembly.value.loop.halt()
-            assembly.value.clientPort.closeAll()
+            assembly.value.closeClients()
             assembly.value.peerPort.closeAll()
         }
         await settle(halted)

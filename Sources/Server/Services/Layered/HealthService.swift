@@ -7,6 +7,8 @@ import SwiftProtobuf
 struct HealthService {
     let calls: LayeredCalls
 
+    static let paths = ["/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"]
+
     func method(_ name: Substring) -> GRPCMethod? {
         switch name {
         case "Check": calls.unary(check)

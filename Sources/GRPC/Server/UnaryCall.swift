@@ -19,8 +19,17 @@ package final class UnaryCall: ServerCall {
         super.init(head, connection, limit: connection.configuration.maxReceiveMessageSize)
     }
 
-    init(_ local: LocalCall, _ handler: @escaping (UnaryCall) -> Void) {
+    /// - Parameter request: Given if another server has already read and checked it.
+    init(
+        _ local: some IndirectClient,
+        request: ByteBuffer? = nil,
+        _ handler: @escaping (UnaryCall) -> Void
+    ) {
         self.handler = handler
+        if let request {
+            self.request = request
+            hasRequest = true
+        }
         super.init(local)
     }
 

@@ -1,0 +1,26 @@
+import NIOCore
+
+/// The client of a call that has no connection on this event loop.
+protocol IndirectClient: AnyObject {
+    var path: String { get }
+    var origin: CallOrigin { get }
+    var maxRequestSize: Int { get }
+    /// Bytes of responses that are still on their way to the client.
+    var bufferedBytes: Int { get }
+
+    func enqueue(_ response: ByteBuffer)
+    func end(_ status: GRPCStatus)
+    /// A stream has read this many more bytes of its framed requests.
+    func consumed(_ count: Int)
+}
+
+extension ServerCall {
+    /// Passes a request framed as on the wire, so that all kinds of call get the same checks.
+    final func received(message: ByteBuffer) {
+        var frame = ByteBuffer()
+        frame.writeInteger(0 as UInt8)
+        frame.writeInteger(UInt32(clamping: message.readableBytes))
+        frame.writeImmutableBuffer(message)
+        received(frame)
+    }
+}

@@ -1,0 +1,78 @@
+import Glibc
+package import NIOCore
+import NIOPosix
+import Synchronization
+
+/// Runs work from other threads on an event loop, in order, and in turn with the loop's sockets.
+///
+/// A loop reads no socket while it has tasks, so a steady supply through `execute` would keep a
+/// member from hearing its peers. This work is announced through a pipe instead.
+package final class LoopInbox: Sendable {
+    package typealias Work = @Sendable () -> Void
+
+    private struct State {
+        var work: [Work] = []
+        /// The pipe's writing end; nil once closed.
+        var bell: Int32?
+    }
+
+    package let eventLoop: any EventLoop
+    private let state: Mutex<State>
+
+    /// Call `close` when done with it.
+    package init(on eventLoop: any EventLoop) async throws {
+        var ends: [Int32] = [-1, -1]
+        guard unsafe pipe(&ends) == 0 else { throw IOError(errnoCode: errno, reason: "pipe") }
+        self.eventLoop = eventLoop
+        state = Mutex(State(bell: ends[1]))
+        do {
+            _ = try await NIOPipeBootstrap(group: eventLoop)
+                .channelOption(.maxMessagesPerRead, value: 1)
+                .channelInitializer { $0.pipeline.addHandler(Reader(inbox: self)) }
+                .takingOwnershipOfDescriptor(input: ends[0])
+                .get()
+        } catch {
+            close()
+            Glibc.close(ends[0])
+            throw error
+        }
+    }
+
+    package func post(_ work: @escaping Work) {
+        state.withLock { state in
+            guard let bell = state.bell else { return }
+            state.work.append(work)
+            guard state.work.count == 1 else { return }
+            // The pipe never holds more than this byte, so the write cannot block. It fails only
+            // if the loop has shut down, and then no work can run.
+            var byte: UInt8 = 0
+            _ = unsafe write(bell, &byte, 1)
+        }
+    }
+
+    /// Drops the work that has not started, and all that is posted later.
+    package func close() {
+        state.withLock { state in
+            if let bell = state.bell { Glibc.close(bell) }
+            state = State()
+        }
+    }
+
+    private func runPostedWork() {
+        let posted = state.withLock { state in
+            defer { state.work = [] }
+            return state.work
+        }
+        for work in posted { work() }
+    }
+
+    private final class Reader: ChannelInboundHandler, Sendable {
+        typealias InboundIn = ByteBuffer
+
+        private let inbox: LoopInbox
+
+        init(inbox: LoopInbox) { self.inbox = inbox }
+
+        func channelRead(context: ChannelHandlerContext, data: NIOAny) { inbox.runPostedWork() }
+    }
+}

@@ -1,0 +1,56 @@
+import GRPC
+import Keyspace
+import Member
+import NIOCore
+
+/// What a member offers on its client ports. Confined to one event loop, where it also replies.
+struct ClientServices {
+    let router: any GRPCRouter
+    /// Health, version and metrics.
+    let routes: ClientHTTP.Routes
+    /// Whether a certificate's common name is a user name for gRPC calls at present.
+    let identifiesByCertificate: (@escaping (Bool) -> Void) -> Void
+}
+
+extension ClientServices {
+    /// The services themselves, on the member's loop.
+    init(_ calls: ServiceCalls, _ watches: WatchService, _ settings: Settings) {
+        let loop = calls.loop
+        let base = EtcdRouter(
+            kv: KVService(calls, maxOperations: settings.maxTransactionOperations),
+            watch: watches,
+            cluster: ClusterService(calls),
+            maintenance: MaintenanceService(calls, announced: settings.announced),
+            auth: AuthService(calls, bcryptCost: settings.auth.bcryptCost),
+            lease: LeaseService(calls)
+        )
+        let measured = MeasuredRouter(
+            LayeredRouter(over: GRPCServerConfiguration(settings, router: base), calls),
+            timesCalls: settings.hasExtensiveMetrics
+        )
+        let metrics = MetricsEndpoint(loop: loop, watches: watches, router: measured)
+        router = measured
+        routes = HealthEndpoints(loop: loop, announced: settings.announced, metrics: metrics).answer
+        identifiesByCertificate = { reply in
+            reply(settings.trustsClientCommonName && loop.member.keyspace.auth.isEnabled)
+        }
+    }
+}
+
+extension GRPCServerConfiguration {
+    init(_ settings: Settings, router: any GRPCRouter) {
+        self.init(router: router)
+        maxReceiveMessageSize = settings.maxMessageBytes
+        maxConcurrentStreams = settings.maxConcurrentStreams
+        keepalive.minTime = .nanoseconds(settings.keepaliveMinimumNanoseconds)
+        keepalive.timeout = .nanoseconds(settings.keepaliveTimeoutNanoseconds)
+        if settings.keepaliveIntervalNanoseconds > 0 {
+            keepalive.time = .nanoseconds(settings.keepaliveIntervalNanoseconds)
+        }
+    }
+}
+
+extension Settings {
+    /// As much more than a request as etcd allows for what goes around it.
+    var maxMessageBytes: Int { maxRequestBytes + (512 << 10) }
+}
