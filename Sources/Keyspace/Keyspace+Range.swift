@@ -7,8 +7,8 @@ extension Keyspace {
         try rows(request).response
     }
 
-    /// The same with records as they are stored, for who encodes the response himself. It reads
-    /// everything at once: see `RangeWalk` for how to do that in steps.
+    /// The same with records as they are stored, for a caller that encodes the response. It
+    /// reads everything at once: see `RangeWalk` for how to do that in steps.
     package func rows(_ request: RangeRequest) throws(EtcdError) -> RangeRows {
         try rows(request, current: revision)
     }
@@ -21,10 +21,10 @@ extension Keyspace {
             return try single(request, current: current)
         }
         var walk = try RangeWalk(request, self, current: current)
-        guard let rows = try walk.step(self, keys: .max) else {
+        guard let records = try walk.step(self, keys: .max) else {
             fatalError("unlimited index scan did not finish")
         }
-        return rows
+        return records.rows(self)
     }
 
     /// Passes the record of a single key, if it exists, as the response holds it. For requests

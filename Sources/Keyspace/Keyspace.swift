@@ -153,20 +153,8 @@ package final class Keyspace {
     /// Calls `body` with the stored bytes of a version that the index knows. That it cannot be read
     /// means that the disk or the index is broken; no answer would be right.
     func withRecord(_ revision: Revision, _ body: (Span<UInt8>, RecordFields) -> Void) {
-        func take(_ bytes: Span<UInt8>) {
-            guard let fields = RecordFields(bytes) else {
-                fatalError("the record of revision \(revision) is damaged")
-            }
-            body(bytes, fields)
-        }
-        if let bytes = pending.record(revision) {
-            take(bytes.span)
-            return
-        }
         do throws(BackendError) {
-            guard try backend.withRecord(RecordKey(revision), { take($0) }) else {
-                fatalError("the record of revision \(revision) is lost")
-            }
+            try pending.withRecord(revision, orFrom: backend, body)
         } catch {
             fatalError("cannot read revision \(revision): \(error)")
         }

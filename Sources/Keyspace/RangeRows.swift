@@ -6,10 +6,11 @@ package struct RangeRows: Sendable {
     package let revision: Int64
     /// All keys of the range, whatever limit and filters.
     package let count: Int64
-    package private(set) var more = false
+    package private(set) var more: Bool
     package private(set) var records: [Record] = []
 
-    init(revision: Int64, count: Int) {
+    init(revision: Int64, count: Int, more: Bool = false) {
+        self.more = more
         self.revision = revision
         self.count = Int64(count)
     }

@@ -1,17 +1,16 @@
-package import EtcdProto
+internal import EtcdProto
 internal import FoundationEssentials
 
-/// Visits the records of a range in key order, in bounded steps, and counts its keys. All steps see
-/// the revision of the first; entries may be applied between them.
-package struct RangeScan {
+/// Collects the versions of a range in key order, in bounded steps, and counts its keys. All steps
+/// see the revision of the first; entries may be applied between them.
+struct RangeScan {
     /// The keyspace's revision at the start, whatever revision is read.
-    package let current: Int64
-    private let revision: Int64
+    let current: Int64
+    let revision: Int64
+    private(set) var versions: [Revision] = []
     private let range: KeyRange
     private let limit: Int64
-    private let keysOnly: Bool
-    private let namesRevision: Bool
-    /// The most records to visit; further keys are only counted.
+    /// The most versions to collect; further keys are only counted.
     private let wanted: Int
     /// The keys that have not been visited.
     private var rest: KeyRange?
@@ -21,31 +20,16 @@ package struct RangeScan {
     private var surplus: KeyRange?
     private var counted = 0
 
-    /// Visits the records of the response to a request that `isAnsweredInKeyOrder`. Fails for a
-    /// revision that is compacted or in the future.
-    package init(_ request: RangeRequest, _ keyspace: Keyspace) throws(EtcdError) {
-        keyspace.counters.ranges += 1
-        let wanted = request.limit > 0 ? Int(request.limit) : Int.max
-        try self.init(request, keyspace, current: keyspace.revision, wanted: wanted)
-    }
-
-    /// - Parameter current: The revision to take as the newest; within a transaction that has
-    ///   changed something, the one that it makes.
-    init(
-        _ request: RangeRequest,
-        _ keyspace: Keyspace,
-        current: Int64,
-        wanted: Int
-    ) throws(EtcdError) {
+    /// Fails for a revision that is compacted or in the future.
+    init(_ request: RangeRequest, _ keyspace: Keyspace, current: Int64) throws(EtcdError) {
         let revision = try keyspace.revisionToRead(request, current: current)
         let range = KeyRange(key: request.key, rangeEnd: request.rangeEnd)
         self.current = current
         self.revision = revision
         self.range = range
-        self.wanted = request.countOnly ? 0 : wanted
+        let isLimited = request.isAnsweredInKeyOrder && request.limit > 0
+        wanted = request.countOnly ? 0 : isLimited ? Int(request.limit) : request.fetchLimit
         limit = request.countOnly ? 0 : request.limit
-        keysOnly = request.keysOnly
-        namesRevision = request.revision > 0
         rest = range
         if revision == current {
             known = keyspace.index.liveCount(range)
@@ -56,45 +40,16 @@ package struct RangeScan {
     }
 
     /// All keys of the range, once the scan has finished.
-    package var count: Int { known ?? counted }
+    var count: Int { known ?? counted }
 
     /// Whether the limit left keys out, once the scan has finished.
-    package var hasMore: Bool { limit > 0 && count > limit }
+    var hasMore: Bool { limit > 0 && count > limit }
 
-    /// About how many records the scan visits; nil while that is unknown.
-    package var expectedRecords: Int? { known.map { min($0, wanted) } }
-
-    /// Whether a compaction has passed a revision that the client did not ask for. A new scan then
-    /// answers the request, while this one would fail.
-    package func mustRestart(_ keyspace: Keyspace) -> Bool {
-        !namesRevision && keyspace.compactRevision > revision
-    }
-
-    /// Takes one step, and passes each record as the response holds it. Returns true when the scan
-    /// has finished, and fails if a compaction has passed its revision.
-    package mutating func step(
-        _ keyspace: Keyspace,
-        keys: Int,
-        bytes: Int,
-        _ body: RecordParts
-    ) throws(EtcdError) -> Bool {
-        let keysOnly = keysOnly
-        return try advance(keyspace, keys: keys, bytes: bytes) { record, fields in
-            fields.split(record, omittingValue: keysOnly, body)
-        }
-    }
-
-    /// Looks at up to `keys` keys, deleted ones among them, and stops early once it has visited
-    /// `bytes` of records. Otherwise like `step`, but with whole records.
-    mutating func advance(
-        _ keyspace: Keyspace,
-        keys: Int,
-        bytes: Int,
-        _ body: (Span<UInt8>, RecordFields) -> Void
-    ) throws(EtcdError) -> Bool {
+    /// Looks at up to `keys` keys, deleted ones among them. Returns true when the scan has
+    /// finished, and fails if a compaction has passed its revision.
+    mutating func step(_ keyspace: Keyspace, keys: Int) throws(EtcdError) -> Bool {
         guard revision >= keyspace.compactRevision else { throw .compacted }
         var keysLeft = keys
-        var bytesLeft = bytes
         if let earlier = surplus, let total = known {
             var found = 0
             let next = keyspace.index.consume(earlier) { history in
@@ -108,16 +63,13 @@ package struct RangeScan {
             guard next == nil else { return false }
         }
         if let unvisited = rest, !isComplete {
+            if versions.isEmpty, let known { versions.reserveCapacity(min(known, wanted)) }
             let next = keyspace.index.consume(unvisited) { history in
-                guard keysLeft > 0, bytesLeft > 0, !isComplete else { return false }
+                guard keysLeft > 0, !isComplete else { return false }
                 keysLeft -= 1
                 guard let version = history.revision(at: revision) else { return true }
                 counted += 1
-                guard counted <= wanted else { return true }
-                keyspace.withRecord(version) { record, fields in
-                    bytesLeft -= record.count
-                    body(record, fields)
-                }
+                if counted <= wanted { versions.append(version) }
                 return true
             }
             rest = next
@@ -132,8 +84,8 @@ package struct RangeScan {
 
     /// Whether the remaining keys are needed neither for their records nor for the count.
     private var isComplete: Bool {
-        guard let expectedRecords else { return false }
-        return counted >= expectedRecords
+        guard let known else { return false }
+        return counted >= min(known, wanted)
     }
 }
 

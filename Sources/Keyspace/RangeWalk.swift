@@ -1,17 +1,15 @@
 package import EtcdProto
 
-/// A range that is read in steps, each of a bounded number of keys, so that a large one does not
-/// hold others up. All steps see the revision of the first: the answer is as if it was read at
-/// once, then. It copies the records, so it can filter and sort them.
+/// Finds the versions of a range in the index, in steps of a bounded number of keys, so that a
+/// large range does not hold others up. All steps see the revision of the first.
 ///
 /// Entries may be applied between two steps. If a compaction passes the revision, a range that
-/// did not ask for one begins anew at the current; another fails as compacted.
+/// did not ask for one starts again at the current one; another fails as compacted.
 package struct RangeWalk {
     private let request: RangeRequest
     private var scan: RangeScan
-    private var found: [Record] = []
 
-    /// Fails for a revision that is compacted, or that is not there yet.
+    /// Fails for a revision that is compacted or in the future.
     package init(_ request: RangeRequest, _ keyspace: Keyspace) throws(EtcdError) {
         keyspace.counters.ranges += 1
         try self.init(request, keyspace, current: keyspace.revision)
@@ -21,25 +19,16 @@ package struct RangeWalk {
     ///   changed something, the one that it makes.
     init(_ request: RangeRequest, _ keyspace: Keyspace, current: Int64) throws(EtcdError) {
         self.request = request
-        scan = try RangeScan(request, keyspace, current: current, wanted: request.fetchLimit)
+        scan = try RangeScan(request, keyspace, current: current)
     }
 
-    /// Looks at the next keys, at most `keys`, deleted ones among them, and at about `bytes` of
-    /// records. Nil: there are more.
-    package mutating func step(
-        _ keyspace: Keyspace,
-        keys: Int,
-        bytes: Int = .max
-    ) throws(EtcdError) -> RangeRows? {
-        if scan.mustRestart(keyspace) { self = try RangeWalk(request, keyspace) }
-        var records: [Record] = []
-        let isFinished = try scan.advance(keyspace, keys: keys, bytes: bytes) {
-            records.append(Record(copying: $0, $1))
+    /// Looks at up to `keys` more keys, deleted ones among them. Returns nil while there are more.
+    ///
+    /// The result must be read or detached before another entry is applied.
+    package mutating func step(_ keyspace: Keyspace, keys: Int) throws(EtcdError) -> RangeRecords? {
+        if request.revision <= 0, keyspace.compactRevision > scan.revision {
+            scan = try RangeScan(request, keyspace, current: keyspace.revision)
         }
-        found += records
-        guard isFinished else { return nil }
-        var rows = RangeRows(revision: scan.current, count: scan.count)
-        if !request.countOnly { rows.take(found, for: request) }
-        return rows
+        return try scan.step(keyspace, keys: keys) ? RangeRecords(request, scan) : nil
     }
 }

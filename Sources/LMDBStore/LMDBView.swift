@@ -7,6 +7,7 @@ package import Keyspace
 package final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a time
     private let environment: LMDBEnvironment
     private let transaction: OpaquePointer
+    private var recordCursor: RecordCursor?
     private var isClosed = false
 
     init(_ environment: LMDBEnvironment) throws(BackendError) {
@@ -27,20 +28,35 @@ package final class LMDBView: BackendView, @unchecked Sendable {  // one thread 
         from: [UInt8],
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError) {
-        guard !isClosed else {
-            throw BackendError(
-                kind: .closed,
-                operation: "scan a view",
-                path: environment.path,
-                detail: "the view is closed"
-            )
-        }
+        try checkOpen("scan a view")
         try unsafe environment.scan(transaction, bucket, from: from, body)
+    }
+
+    package func withRecord(
+        _ key: RecordKey,
+        _ body: (Span<UInt8>) -> Void
+    ) throws(BackendError) -> Bool {
+        if let recordCursor { return try recordCursor.withRecord(key, body) }
+        try checkOpen("read a view")
+        let opened = try unsafe RecordCursor(environment, transaction)
+        recordCursor = opened
+        return try opened.withRecord(key, body)
+    }
+
+    private func checkOpen(_ operation: String) throws(BackendError) {
+        guard isClosed else { return }
+        throw BackendError(
+            kind: .closed,
+            operation: operation,
+            path: environment.path,
+            detail: "the view is closed"
+        )
     }
 
     package func close() {
         guard !isClosed else { return }
         isClosed = true
+        recordCursor = nil
         unsafe mdb_txn_abort(transaction)
     }
 }

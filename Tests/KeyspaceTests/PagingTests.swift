@@ -45,7 +45,8 @@ import Testing
             var walk = try RangeWalk(request, driver.keyspace)
             var rows: RangeRows?
             while rows == nil {
-                rows = try walk.step(driver.keyspace, keys: 1 + random.below(40))
+                let records = try walk.step(driver.keyspace, keys: 1 + random.below(40))
+                rows = records?.rows(driver.keyspace)
                 _ = driver.put("k\(1_000 + random.below(260))")
                 _ = driver.delete("k\(1_000 + random.below(260))")
             }
@@ -65,8 +66,8 @@ import Testing
         while response.more, let last = response.kvs.last?.key {
             let request = page(from: last + Data([0]), to: bytes("l"), at: revision)
             var walk = try RangeWalk(request, driver.keyspace)
-            // Ten keys to subtract, ten to return, and one that shows that there are more.
-            let rows = try walk.step(driver.keyspace, keys: 21)
+            // Ten keys to subtract and ten to return.
+            let rows = try walk.step(driver.keyspace, keys: 20)?.rows(driver.keyspace)
             response = try #require(rows?.response)
             remaining -= 10
             #expect(response.count == remaining)

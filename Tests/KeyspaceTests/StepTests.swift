@@ -52,7 +52,8 @@ import Testing
             var walk = try RangeWalk(request, driver.keyspace)
             var steps = 1
             while true {
-                if let rows = try walk.step(driver.keyspace, keys: 1 + random.below(50)) {
+                if let records = try walk.step(driver.keyspace, keys: 1 + random.below(50)) {
+                    let rows = records.rows(driver.keyspace)
                     #expect(rows.response == wanted, "\(steps) steps of \(request)")
                     break
                 }
@@ -71,12 +72,12 @@ import Testing
         }
         var walk = try RangeWalk(request, driver.keyspace)
         for _ in 0..<9 { #expect(try walk.step(driver.keyspace, keys: 10) == nil) }
-        let rows = try walk.step(driver.keyspace, keys: 10)
+        let rows = try walk.step(driver.keyspace, keys: 10)?.rows(driver.keyspace)
         #expect(rows?.records.count == 100)
         // A limit ends it as soon as it is known that there is more.
         var limited = try RangeWalk(request.with { $0.limit = 15 }, driver.keyspace)
         #expect(try limited.step(driver.keyspace, keys: 10) == nil)
-        let some = try limited.step(driver.keyspace, keys: 10)
+        let some = try limited.step(driver.keyspace, keys: 10)?.rows(driver.keyspace)
         #expect(some?.records.count == 15)
         #expect(some?.more == true)
         #expect(some?.count == 100)
@@ -100,7 +101,7 @@ import Testing
         _ = driver.compact(driver.keyspace.revision)
         try driver.finishCompaction()
         #expect(throws: EtcdError.compacted) { try older.step(driver.keyspace, keys: 100) }
-        let rows = try newest.step(driver.keyspace, keys: .max)
+        let rows = try newest.step(driver.keyspace, keys: .max)?.rows(driver.keyspace)
         #expect(try rows?.response == driver.keyspace.range(request))
         #expect(rows?.revision == driver.keyspace.revision)
     }

@@ -10,6 +10,7 @@ import Testing
 
 /// Spliced range responses, compared with what SwiftProtobuf encodes.
 @Suite struct RangeEncoderTests {
+    private let backend = MemoryBackend()
     private let keyspace: Keyspace
     private let header = ResponseHeader.with {
         $0.clusterID = .max
@@ -19,7 +20,6 @@ import Testing
 
     /// Keys `k10` to `k69`, with values of every length prefix; some are leased or deleted.
     init() throws {
-        let backend = MemoryBackend()
         keyspace = try Keyspace(backend: backend)
         apply {
             $0.leaseGrant.id = 900
@@ -29,11 +29,14 @@ import Testing
         for number in 0..<90 {
             put("k\(10 + number % 60)", size: sizes[number % 5], lease: number % 3 == 0 ? 900 : 0)
             if number % 13 == 12 { apply { $0.deleteRange.key = Data("k\(number)".utf8) } }
-            if number == 50, let batch = keyspace.sealBatch() {
-                try backend.commit(batch)
-                keyspace.committed(batch.number)
-            }
+            if number == 50 { try commit() }
         }
+    }
+
+    private func commit() throws {
+        guard let batch = keyspace.sealBatch() else { return }
+        try backend.commit(batch)
+        keyspace.committed(batch.number)
     }
 
     private func apply(_ fill: (inout InternalRaftRequest) -> Void) {
@@ -57,14 +60,19 @@ import Testing
         return try response.serializedBytes()
     }
 
-    private func finish(_ encoder: RangeEncoder, between: () -> Void = {}) throws -> [UInt8] {
+    private func encoder(_ request: RangeRequest, between: () -> Void = {}) throws -> RangeEncoder {
+        var walk = try RangeWalk(request, keyspace)
         while true {
-            switch try encoder.step(keys: 7, bytes: 20_000) {
-            case .unfinished: between()
-            case .finished(let message): return Array(message.readableBytesView)
-            case .tooLarge: return []
+            if let records = try walk.step(keyspace, keys: 7) {
+                return RangeEncoder(records, header: header)
             }
+            between()
         }
+    }
+
+    private func bytes(_ outcome: RangeEncoder.Outcome) -> [UInt8] {
+        guard case .message(let message) = outcome else { return [] }
+        return Array(message.readableBytesView)
     }
 
     private func randomRequest(_ random: inout Generator) -> RangeRequest {
@@ -93,9 +101,17 @@ import Testing
         for _ in 0..<60 {
             var request = randomRequest(&random)
             request.rangeEnd = random.chance(0.5) ? Data([0]) : Data("k55".utf8)
-            let encoder = try RangeEncoder(request, keyspace, header: header)
             let wanted = try plain(request)
-            let encoded = try finish(encoder) { put("k\(10 + random.below(70))", size: 3) }
+            let key = "k\(10 + random.below(70))"
+            let encoder = try encoder(request) { put(key, size: 3) }
+            var outcome = encoder.start(keyspace, bytes: random.pick([1, 20_000, .max]))
+            if outcome == nil {
+                put(key, size: 4)
+                if random.chance(0.2) { try commit() }
+                #expect(encoder.detach(from: keyspace))
+                outcome = try encoder.finish(from: backend.openView())
+            }
+            let encoded = outcome.map(bytes)
             let isEqual = encoded == wanted
             #expect(isEqual, "\(request)")
         }
@@ -113,28 +129,29 @@ import Testing
         }
     }
 
-    @Test func `a step ends when its bytes are used up`() throws {
-        let count = try keyspace.range(everything).count
-        let encoder = try RangeEncoder(everything, keyspace, header: header)
-        var steps: Int64 = 1
-        while case .unfinished = try encoder.step(keys: .max, bytes: 1) { steps += 1 }
-        #expect(steps == count)
-    }
-
-    @Test func `a compaction restarts a range, or fails one that named a revision`() throws {
-        var named = everything
-        named.revision = keyspace.revision
-        let newest = try RangeEncoder(everything, keyspace, header: header)
-        let older = try RangeEncoder(named, keyspace, header: header)
-        _ = try newest.step(keys: 5, bytes: .max)
-        _ = try older.step(keys: 5, bytes: .max)
-        put("k10", size: 9)
+    private func overwriteAndCompact() throws {
+        for number in 10..<70 { put("k\(number)", size: 9) }
         let revision = keyspace.revision
         apply { $0.compaction.revision = revision }
-        #expect(throws: EtcdError.compacted) { try older.step(keys: 5, bytes: .max) }
-        let encoded = try finish(newest)
+        while keyspace.compactStep() == .working { try commit() }
+        try commit()
+    }
+
+    @Test func `a range cannot be detached after a compaction has passed it`() throws {
+        let encoder = try encoder(everything)
+        #expect(encoder.start(keyspace, bytes: 1) == nil)
+        try overwriteAndCompact()
+        #expect(!encoder.detach(from: keyspace))
+    }
+
+    @Test func `a detached range outlives a compaction`() throws {
         let wanted = try plain(everything)
-        let isEqual = encoded == wanted
+        let encoder = try encoder(everything)
+        #expect(encoder.start(keyspace, bytes: 1) == nil)
+        #expect(encoder.detach(from: keyspace))
+        let view = try backend.openView()
+        try overwriteAndCompact()
+        let isEqual = try bytes(encoder.finish(from: view)) == wanted
         #expect(isEqual)
     }
 }

@@ -1,18 +1,21 @@
+/// Finds single rows of the `key` bucket.
+package protocol RecordSource: AnyObject, Sendable {
+    /// Calls `body` with a row of the `key` bucket, without copying it where that is possible.
+    /// Returns false if there is no such row. The body must not call the backend.
+    func withRecord(_ key: RecordKey, _ body: (Span<UInt8>) -> Void) throws(BackendError) -> Bool
+}
+
 /// Where a keyspace is durable: ordered byte maps, one per bucket, changed by atomic batches.
 ///
 /// `commit` is called on the backend thread, everything else by the owner of the keyspace; the
 /// two may run at the same time. Reads see the state at the last `renewReader`, so that what a
 /// commit changes appears only when the owner is ready for it.
-package protocol Backend: AnyObject, Sendable {
+package protocol Backend: RecordSource {
     /// Applies the whole batch in one transaction, durable when it returns; nothing on an error.
     func commit(_ batch: WriteBatch) throws(BackendError)
 
     /// The value of a key.
     func get(_ bucket: Bucket, _ key: [UInt8]) throws(BackendError) -> [UInt8]?
-
-    /// Calls `body` with a row of the `key` bucket, without copying it where that is possible.
-    /// Returns false if there is no such row. The body must not call the backend.
-    func withRecord(_ key: RecordKey, _ body: (Span<UInt8>) -> Void) throws(BackendError) -> Bool
 
     /// Walks the rows from `from` on in key order until `body` returns false. The body must not
     /// call the backend.
@@ -61,7 +64,7 @@ extension Backend {
 
 /// What a backend held at one of its commits. Any one thread at a time uses it, beside the owner of
 /// the keyspace and the backend thread.
-package protocol BackendView: AnyObject, Sendable {
+package protocol BackendView: RecordSource {
     /// Walks the rows from `from` on in key order until `body` returns false.
     func scan(
         _ bucket: Bucket,
@@ -71,4 +74,19 @@ package protocol BackendView: AnyObject, Sendable {
 
     /// Lets go of it, as its last reference does; later scans throw. Repeating it is harmless.
     func close()
+}
+
+extension BackendView {
+    package func withRecord(
+        _ key: RecordKey,
+        _ body: (Span<UInt8>) -> Void
+    ) throws(BackendError) -> Bool {
+        var isFound = false
+        try scan(.key, from: key.bytes) { found, value in
+            isFound = RecordKey(found) == key
+            if isFound { body(value) }
+            return false
+        }
+        return isFound
+    }
 }

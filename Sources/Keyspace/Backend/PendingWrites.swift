@@ -3,7 +3,7 @@
 /// One batch is open and takes the writes; sealed ones are on their way to the backend. All of
 /// them answer reads before the backend does. A batch is sealed only between two entries, so no
 /// entry's writes are torn apart by a crash.
-struct PendingWrites {
+struct PendingWrites: Sendable {
     private(set) var open = WriteBatch(number: 1)
     private var sealed: [WriteBatch] = []
     /// The last batch that the reader sees.
@@ -46,6 +46,25 @@ struct PendingWrites {
             if let value = batch.record(revision) { return value }
         }
         return nil
+    }
+
+    /// Calls `body` with the record of a version that exists, here or in the backend.
+    func withRecord(
+        _ revision: Revision,
+        orFrom backend: any RecordSource,
+        _ body: (Span<UInt8>, RecordFields) -> Void
+    ) throws(BackendError) {
+        func take(_ bytes: Span<UInt8>) {
+            guard let fields = RecordFields(bytes) else {
+                fatalError("the record of revision \(revision) is damaged")
+            }
+            body(bytes, fields)
+        }
+        if let bytes = record(revision) {
+            take(bytes.span)
+        } else if try !backend.withRecord(RecordKey(revision), { take($0) }) {
+            fatalError("the record of revision \(revision) is lost")
+        }
     }
 
     /// The rows that the reader still sees, or that are pending, but that are deleted; in any

@@ -189,6 +189,7 @@ extension MemberLoop {
 
     /// Opens a view now and reads it on another thread.
     func readView<Value: Sendable>(
+        on pool: NIOThreadPool = .singleton,
         _ body: @escaping @Sendable (any BackendView) throws(BackendError) -> Value,
         _ done: @escaping (Result<Value, EtcdError>) -> Void
     ) {
@@ -199,7 +200,7 @@ extension MemberLoop {
             done(.failure(.stopped))
             return fail(.backend(error))
         }
-        NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) {
+        pool.runIfActive(eventLoop: eventLoop) {
             defer { view.close() }
             return Result { () throws(BackendError) in try body(view) }
         }.assumeIsolated().whenComplete { result in

@@ -1,12 +1,16 @@
 import NIOCore
 
-/// How many views of the backend are open at a time for jobs that read all of it: each holds on to
-/// the space of what is deleted meanwhile, and LMDB has 126 places for readers. Who finds none free
-/// waits in line.
+/// How many views of the backend are open at a time for one kind of job. Each holds on to the space
+/// of what is deleted meanwhile, and LMDB allows 126 readers. Further jobs wait in line.
 final class ViewSlots {
-    private var free = 4
+    private var free: Int
     private var line = CircularBuffer<() -> Void>()
-    private static let longestLine = 1_000
+    private let longestLine: Int
+
+    init(count: Int = 4, longestLine: Int = 1_000) {
+        free = count
+        self.longestLine = longestLine
+    }
 
     /// Runs `job`, now or later; it must `release` in the end. False when the line is too long.
     func take(_ job: @escaping () -> Void) -> Bool {
@@ -15,7 +19,7 @@ final class ViewSlots {
             job()
             return true
         }
-        guard line.count < Self.longestLine else { return false }
+        guard line.count < longestLine else { return false }
         line.append(job)
         return true
     }

@@ -8,6 +8,7 @@ import NIOCore
 final class KVService {
     private let calls: ServiceCalls
     private let maxOperations: Int
+    private let rangeThreads = RangeThreads()
 
     init(_ calls: ServiceCalls, maxOperations: Int) {
         self.calls = calls
@@ -36,7 +37,7 @@ final class KVService {
         else { return }
         behindBarrier(isNeeded: !request.serializable, reply) {
             guard request.rangeEnd.isEmpty else {
-                return RangeReading(request, self.calls, call, reply).begin()
+                return RangeReading(request, self.calls, self.rangeThreads, call, reply).begin()
             }
             do throws(EtcdError) {
                 try self.getSingleKey(request, call)

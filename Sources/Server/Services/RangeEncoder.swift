@@ -2,68 +2,54 @@ package import EtcdProto
 package import Keyspace
 package import NIOCore
 
-/// Encodes a `RangeResponse` in bounded steps. Stored records are encoded `KeyValue` messages, so
-/// unless they are filtered or sorted, they are copied straight from the backend into the response.
+/// Encodes a `RangeResponse`. Stored records are encoded `KeyValue` messages, so unless they are
+/// filtered or sorted, they are copied straight from the backend into the response.
 ///
-/// It is a class so that no step can copy the growing response.
-package final class RangeEncoder {
-    package enum Progress {
-        case unfinished
-        case finished(ByteBuffer)
+/// It is a class so that handing it to another thread does not copy the growing response.
+package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
+    package enum Outcome: Sendable {
+        case message(ByteBuffer)
         /// The response would exceed protobuf's limit of 2 GiB.
         case tooLarge
     }
 
-    private let request: RangeRequest
-    private let keyspace: Keyspace
-    private let header: ResponseHeader
-    /// One of the two is set.
-    private var scan: RangeScan?
-    private var walk: RangeWalk?
+    private var records: RangeRecords
+    private let expectedRecords: Int
     private var message: RangeMessage
 
     /// - Parameter header: Its revision is ignored.
-    package init(
-        _ request: RangeRequest,
-        _ keyspace: Keyspace,
-        header: ResponseHeader
-    ) throws(EtcdError) {
-        self.request = request
-        self.keyspace = keyspace
-        self.header = header
-        message = RangeMessage(header, revision: keyspace.revision)
-        if request.isAnsweredInKeyOrder {
-            scan = try RangeScan(request, keyspace)
-        } else {
-            walk = try RangeWalk(request, keyspace)
-        }
+    package init(_ records: RangeRecords, header: ResponseHeader) {
+        self.records = records
+        expectedRecords = records.expectedRecords
+        message = RangeMessage(header, revision: records.current)
     }
 
-    /// Looks at up to `keys` keys and about `bytes` of records.
-    package func step(keys: Int, bytes: Int) throws(EtcdError) -> Progress {
-        guard var scan = self.scan else {
-            guard let rows = try walk?.step(keyspace, keys: keys, bytes: bytes) else {
-                return .unfinished
-            }
-            message = RangeMessage(header, rows)
-            return message.isTooLarge ? .tooLarge : .finished(message.bytes)
+    /// Encodes about `bytes` of records; nil if more are left.
+    package func start(_ keyspace: Keyspace, bytes: Int) -> Outcome? {
+        let isFinished = records.read(keyspace, bytes: bytes) {
+            message.append($0, $1, expectedRecords: expectedRecords)
         }
-        if scan.mustRestart(keyspace) {
-            scan = try RangeScan(request, keyspace)
-            message = RangeMessage(header, revision: scan.current)
+        return isFinished ? outcome() : nil
+    }
+
+    /// See `RangeRecords.detach`.
+    package func detach(from keyspace: Keyspace) -> Bool { records.detach(from: keyspace) }
+
+    /// Encodes the remaining records on any thread.
+    package func finish(from view: any BackendView) throws(BackendError) -> Outcome {
+        try records.readRest(from: view) {
+            message.append($0, $1, expectedRecords: expectedRecords)
         }
-        let expected = scan.expectedRecords ?? 1
-        let isFinished = try scan.step(keyspace, keys: keys, bytes: bytes) {
-            message.append($0, $1, expectedRecords: expected)
-        }
-        self.scan = scan
+        return outcome()
+    }
+
+    private func outcome() -> Outcome {
         guard !message.isTooLarge else { return .tooLarge }
-        guard isFinished else { return .unfinished }
-        message.finish(count: Int64(scan.count), hasMore: scan.hasMore)
-        return .finished(message.bytes)
+        message.finish(count: Int64(records.count), hasMore: records.hasMore)
+        return .message(message.bytes)
     }
 
-    /// The response to a request without a range end, which needs no steps.
+    /// The response to a request without a range end.
     package static func get(
         _ request: RangeRequest,
         _ keyspace: Keyspace,
