@@ -84,7 +84,12 @@ final class PeerEndpoints {
                 headers: identity.answerHeaders
             )
             channel.writeAndFlush(HTTPServerResponsePart.head(response), promise: nil)
-            let writer = StreamWriter(kind, channel: channel)
+            // A failed write has closed the connection, which removes its handlers.
+            let handlers = channel.pipeline.syncOperations
+            guard let encoder = try? handlers.context(handlerType: HTTPResponseEncoder.self) else {
+                return nil
+            }
+            let writer = StreamWriter(kind, below: encoder)
             loop.transport.link(to: peer)?.attach(writer)
             return (writer, peer)
         case .refuse(let status, let body):

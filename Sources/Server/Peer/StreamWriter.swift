@@ -1,30 +1,35 @@
 import EtcdProto
 import NIOCore
-import NIOHTTP1
 import Raft
 
-/// Our end of a stream that a peer reads: the body, without end, of our answer to its request.
+/// Our end of a stream that a peer reads: the endless, chunked body of our response to its request.
+///
+/// It frames the chunks itself: the HTTP encoder takes three writes and their promises for each.
 final class StreamWriter {
     let kind: StreamKind
+    /// Of the HTTP encoder, so that writes go below it.
+    private let context: ChannelHandlerContext
     private let channel: any Channel
     private var encoder: StreamEncoder
-    private var gathered: ByteBuffer
+    /// The next chunk, after room for its size.
+    private var gathered = ByteBuffer()
     private var gatheredCount = 0
-    /// Octets handed to the channel that the socket has not taken.
+    /// Bytes handed to the channel that the socket has not taken.
     private var unsentBytes = 0
     /// Beats since anything left while something was waiting.
     private var stuckBeats = 0
 
-    /// As many messages as etcd's streams queue, and as many octets as make sense behind a socket.
+    /// As many messages as etcd's streams queue, and as many bytes as make sense behind a socket.
     private static let maxGathered = 4_096
     private static let maxUnsentBytes = 64 << 20
     private static let pieceBytes = 256 << 10
+    private static let lineEnd: UInt16 = 0x0D0A
 
-    init(_ kind: StreamKind, channel: any Channel) {
+    init(_ kind: StreamKind, below context: ChannelHandlerContext) {
         self.kind = kind
-        self.channel = channel
+        self.context = context
+        channel = context.channel
         encoder = StreamEncoder(kind)
-        gathered = channel.allocator.buffer(capacity: 4_096)
     }
 
     /// Queues a message; false when the stream is full or has gone.
@@ -32,6 +37,10 @@ final class StreamWriter {
         guard channel.isActive, gatheredCount < Self.maxGathered,
             unsentBytes + gathered.readableBytes < Self.maxUnsentBytes
         else { return false }
+        if gatheredCount == 0 {
+            gathered.writeInteger(UInt64(0))
+            gathered.writeInteger(Self.lineEnd)
+        }
         encoder.encode(message, into: &gathered)
         gatheredCount += 1
         return true
@@ -39,22 +48,34 @@ final class StreamWriter {
 
     /// In pieces, so that a reader that takes them slowly is seen to take them.
     func flush() {
-        guard gathered.readableBytes > 0 else { return }
-        while let piece = gathered.readSlice(
-            length: min(gathered.readableBytes, Self.pieceBytes)
-        ), piece.readableBytes > 0 {
-            let count = piece.readableBytes
-            unsentBytes += count
-            let written = channel.eventLoop.makePromise(of: Void.self)
-            written.futureResult.assumeIsolated().whenComplete { _ in
-                self.unsentBytes -= count
-                self.stuckBeats = 0
-            }
-            channel.write(HTTPServerResponsePart.body(.byteBuffer(piece)), promise: written)
-        }
-        channel.flush()
-        gathered = channel.allocator.buffer(capacity: 4_096)
+        guard gatheredCount > 0 else { return }
+        gathered.setInteger(Self.hexDigits(UInt32(gathered.readableBytes - 10)), at: 0)
+        gathered.writeInteger(Self.lineEnd)
         gatheredCount = 0
+        while gathered.readableBytes > 0 { writePiece() }
+        context.flush()
+        if gathered.capacity > Self.pieceBytes { gathered = ByteBuffer() } else { gathered.clear() }
+    }
+
+    private func writePiece() {
+        let count = min(gathered.readableBytes, Self.pieceBytes)
+        guard let piece = gathered.readSlice(length: count) else { return }
+        unsentBytes += count
+        let written = context.eventLoop.makePromise(of: Void.self)
+        written.futureResult.assumeIsolated().whenComplete { _ in
+            self.unsentBytes -= count
+            self.stuckBeats = 0
+        }
+        context.write(NIOAny(piece), promise: written)
+    }
+
+    /// Eight ASCII digits, the first in the highest byte.
+    private static func hexDigits(_ number: UInt32) -> UInt64 {
+        stride(from: 28, through: 0, by: -4).reduce(0) { digits, shift in
+            let digit = UInt8(number >> UInt32(shift) & 0xF)
+            let character = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+            return digits << 8 | UInt64(character)
+        }
     }
 
     /// Keeps the reader from giving up, or gives up on a reader that takes nothing.
