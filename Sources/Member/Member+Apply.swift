@@ -56,7 +56,7 @@ extension Member {
         switch command {
         case .empty:
             keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
-            if entry.term == raft.basicStatus.term {
+            if entry.term == raftStatus.term {
                 repeatReadRoundForNewTerm()
                 leases.promoteIfLeader()
             }

@@ -45,7 +45,7 @@ extension Member {
     /// that has restarted is a follower, and drops proposals.
     func noteContact(_ message: Message) {
         guard message.kind == .append || message.kind == .heartbeat else { return }
-        let status = raft.basicStatus
+        let status = raftStatus
         guard message.from == status.leader, message.term == status.term else { return }
         noteTerm()
         failover.silentTicks = 0

@@ -65,7 +65,7 @@ extension Member {
     /// Why nothing more is taken at present: what is committed waits to be applied, or what is
     /// pending fills the memory meant for it.
     private var overload: EtcdError? {
-        let unapplied = raft.basicStatus.commit.rawValue - appliedIndex.rawValue
+        let unapplied = raftStatus.commit.rawValue - appliedIndex.rawValue
         if unapplied > configuration.limits.unappliedEntries { return .tooManyRequests }
         let pending = proposals.byteCount + keyspace.pendingBytes
         return pending > configuration.limits.pendingBytes ? .tooManyRequests : nil
@@ -73,7 +73,7 @@ extension Member {
 
     /// Offers what waits to Raft. Without a leader nothing is offered: it would be dropped.
     func flushProposals() {
-        guard !proposals.isEmpty, raft.basicStatus.leader != .none else { return }
+        guard !proposals.isEmpty, raftStatus.leader != .none else { return }
         var queue = proposals
         proposals = ProposalQueue()
         queue.drain(

@@ -26,7 +26,7 @@ extension Member {
     /// before an entry of its own term is: with one voter Raft would answer all the same, and what
     /// a crash took from the commit index on disk would be missing from the answer.
     private var canAskForReadIndex: Bool {
-        let status = raft.basicStatus
+        let status = raftStatus
         if status.leader == .none { return false }
         guard status.role == .leader else { return true }
         return (try? log.term(at: status.commit)) == status.term

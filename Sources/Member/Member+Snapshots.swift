@@ -17,7 +17,7 @@ extension Member {
     /// Whether a snapshot is ahead of the commit index. Checked before its data is received.
     package func isNews(_ message: Message) -> Bool {
         guard message.kind == .snapshot, let snapshot = message.snapshot else { return false }
-        return snapshot.index > raft.basicStatus.commit && message.term >= raft.basicStatus.term
+        return snapshot.index > raftStatus.commit && message.term >= raftStatus.term
     }
 
     /// Offers Raft a snapshot whose keyspace is durable beside the backend. Returns false if the

@@ -34,7 +34,7 @@ extension Member {
     /// The only voter need not wait for an election timeout: there is nobody to hear from. What is
     /// committed must be applied first, for it may add others.
     private func campaignIfAlone() {
-        let status = raft.basicStatus
+        let status = raftStatus
         guard status.role == .follower, status.leader == .none, applyQueue.isEmpty,
             appliedIndex == status.commit, confState.voters == [raft.id]
         else { return }

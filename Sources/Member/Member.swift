@@ -187,7 +187,7 @@ extension Member {
         }
         // A heartbeat commits no more than its receiver has acknowledged.
         if message.kind == .heartbeat, message.commit > raft.lastLogIndex,
-            message.term >= raft.basicStatus.term
+            message.term >= raftStatus.term
         {
             output.lostUpTo = message.commit
             return

@@ -25,7 +25,7 @@ package struct MemberStatus: Hashable, Sendable {
 
 extension Member {
     package var status: MemberStatus {
-        let raft = raft.basicStatus
+        let raft = raftStatus
         return MemberStatus(
             memberID: configuration.memberID,
             clusterID: configuration.clusterID,
@@ -57,11 +57,17 @@ extension Member {
     package var memberID: MemberID { configuration.memberID }
     package var clusterID: ClusterID { configuration.clusterID }
 
-    package var leader: MemberID { raft.basicStatus.leader.member }
-    package var hasLeader: Bool { raft.basicStatus.leader != .none }
-    package var isLeader: Bool { raft.basicStatus.role == .leader }
-    package var term: Term { raft.basicStatus.term }
-    package var committedIndex: LogIndex { raft.basicStatus.commit }
+    /// Calling the node's getter directly would copy the whole node, and retain all its arrays.
+    var raftStatus: BasicStatus { Self.status(of: &raft) }
+
+    @inline(never)
+    private static func status(of raft: inout RaftNode) -> BasicStatus { raft.basicStatus }
+
+    package var leader: MemberID { raftStatus.leader.member }
+    package var hasLeader: Bool { raftStatus.leader != .none }
+    package var isLeader: Bool { raftStatus.role == .leader }
+    package var term: Term { raftStatus.term }
+    package var committedIndex: LogIndex { raftStatus.commit }
 
     /// The entries applied after an index, for who checks them; none when they are cut off.
     package func appliedEntries(after index: LogIndex) -> [Entry] {

@@ -10,26 +10,25 @@ extension ByteBuffer {
     /// Writes a varint field, or nothing for zero.
     mutating func writeField(_ number: UInt8, varint value: UInt64) {
         guard value != 0 else { return }
-        writeInteger(number << 3)
-        writeVarint(value)
+        writeShort { $0.append(number << 3, value) }
     }
 
     /// Begins a length-delimited field. The caller writes the content.
     mutating func writeField(_ number: UInt8, length: Int) {
-        writeInteger(number << 3 | 2)
-        writeVarint(UInt64(length))
+        writeShort { $0.append(number << 3 | 2, UInt64(length)) }
     }
 
     /// Writes field 1 of a response.
     mutating func writeHeader(_ header: ResponseHeader) {
-        writeField(1, length: 0)
-        let start = writerIndex
-        writeField(1, varint: header.clusterID)
-        writeField(2, varint: header.memberID)
-        writeField(3, varint: UInt64(bitPattern: header.revision))
-        writeField(4, varint: header.raftTerm)
-        // Four fields of at most 11 bytes: the length fits one byte.
-        setInteger(UInt8(writerIndex - start), at: start - 1)
+        writeShort { fields in
+            fields.append(1 << 3 | 2, 0)
+            if header.clusterID != 0 { fields.append(1 << 3, header.clusterID) }
+            if header.memberID != 0 { fields.append(2 << 3, header.memberID) }
+            if header.revision != 0 { fields.append(3 << 3, UInt64(bitPattern: header.revision)) }
+            if header.raftTerm != 0 { fields.append(4 << 3, header.raftTerm) }
+            // Four fields of at most 11 bytes: the length fits one byte.
+            fields.bytes[1] = UInt8(fields.count - 2)
+        }
     }
 
     mutating func writeSpan(_ bytes: Span<UInt8>) {
@@ -37,12 +36,33 @@ extension ByteBuffer {
         _ = unsafe bytes.withUnsafeBufferPointer { unsafe writeBytes(UnsafeRawBufferPointer($0)) }
     }
 
-    private mutating func writeVarint(_ value: UInt64) {
+    /// One write for all bytes, since each checks the buffer's ownership and capacity.
+    @inline(__always)
+    private mutating func writeShort(_ fill: (inout ShortFields) -> Void) {
+        var fields = ShortFields()
+        fill(&fields)
+        let bytes = fields.bytes
+        writeSpan(bytes.span.extracting(0..<fields.count))
+    }
+}
+
+/// A few tags with varints, on the stack.
+private struct ShortFields {
+    var bytes = InlineArray<48, UInt8>(repeating: 0)
+    private(set) var count = 0
+
+    mutating func append(_ tag: UInt8, _ value: UInt64) {
+        append(tag)
         var rest = value
         while rest >= 0x80 {
-            writeInteger(UInt8(truncatingIfNeeded: rest) | 0x80)
+            append(UInt8(truncatingIfNeeded: rest) | 0x80)
             rest >>= 7
         }
-        writeInteger(UInt8(truncatingIfNeeded: rest))
+        append(UInt8(truncatingIfNeeded: rest))
+    }
+
+    private mutating func append(_ byte: UInt8) {
+        bytes[count] = byte
+        count += 1
     }
 }

@@ -65,7 +65,13 @@ final class KVService {
         else { return }
         var command = InternalRaftRequest()
         command.put = request
-        calls.propose(consume command, for: call, reply) { response in
+        let respond: ServiceCalls.Reply<PutResponse> = { [calls] result in
+            guard case .success(let put) = result, !put.hasPrevKv else { return reply(result) }
+            var message = ByteBufferAllocator().buffer(capacity: ByteBuffer.responseOverhead)
+            message.writeHeader(put.header)
+            calls.respond(to: call, encoded: message)
+        }
+        calls.propose(consume command, for: call, respond) { response in
             guard case .put(var put) = response else { return nil }
             put.header = self.calls.header(revision: put.header.revision)
             return put
