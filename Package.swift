@@ -81,6 +81,7 @@ let package = Package(
             name: "Keyspace",
             dependencies: ["EtcdProto", "Checksum", "ProtobufWire", "Hex", protobuf]
         ),
+        .target(name: "StatusPage", dependencies: ["ClusterAPI"]),
         .target(name: "Planning", dependencies: ["ClusterAPI", "Cryptography"]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
@@ -156,7 +157,7 @@ let package = Package(
             dependencies: [
                 "Planning", "ClusterAPI", "YAML", "EtcdClient", "Storage", "CLinux", "Checksum",
                 "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "Prometheus",
-                nioCore, nioPosix, nioHTTP1, logging,
+                "StatusPage", "Cryptography", nioCore, nioPosix, nioHTTP1, logging,
             ]
         ),
         .target(
@@ -208,7 +209,7 @@ let package = Package(
             dependencies: [
                 "Agent", "ClusterAPI", "Controller", "Hex", "KubernetesAPI", "Machine",
                 "MemberClient", "PKI", "Planning", "Credentials", "EtcdClient", "Operator", "TLS",
-                "Cryptography", logging, nioPosix,
+                "Cryptography", "StatusPage", logging, nioPosix,
             ]
         ),
 
@@ -297,7 +298,7 @@ let package = Package(
                 "Operator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft", "GRPC",
                 "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
                 "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "PKI",
-                logging, nioCore, nioPosix, protobuf,
+                "StatusPage", logging, nioCore, nioPosix, protobuf,
             ]
         ),
         .testTarget(

@@ -8,9 +8,7 @@ package enum KubernetesMetrics {
     /// - Parameter resources: The EtcdClusters. Only the leader reports them, so that a sum over
     ///   replicas counts each once.
     package static func text(of resources: [Object], isLeader: Bool, at now: Timestamp) -> String {
-        let reported: [Object] = isLeader ? resources.filter { !$0.isTerminating } : []
-        let clusters: [EtcdCluster] = reported.map { cluster(from: $0) }
-        let sorted = clusters.sorted { $0.name < $1.name }
+        let sorted = clusters(in: resources, isLeader: isLeader)
         let leader = """
             # HELP etcd_operator_leader Whether this replica holds the Lease (1) or not (0).
             # TYPE etcd_operator_leader gauge
@@ -20,12 +18,25 @@ package enum KubernetesMetrics {
         return ClusterMetrics.text(of: sorted, at: now, isManaged: true) + leader
     }
 
+    /// The clusters that this replica reports, sorted by name.
+    package static func clusters(in resources: [Object], isLeader: Bool) -> [EtcdCluster] {
+        let reported: [Object] = isLeader ? resources.filter { !$0.isTerminating } : []
+        let all: [EtcdCluster] = reported.map { cluster(from: $0) }
+        return all.sorted { $0.name < $1.name }
+    }
+
     /// Skips validation: a cluster whose spec is rejected keeps running, and needs its metrics.
     private static func cluster(from resource: Object) -> EtcdCluster {
         let metadata = Metadata(name: resource.name, namespace: resource.namespace)
         var cluster = EtcdCluster(metadata: metadata)
         if let replicas = resource["spec", "replicas"].intValue {
             cluster.spec.replicas = Int(replicas)
+        }
+        let quota = resource["spec", "storage", "quota"]
+        if let bytes = quota.intValue {
+            cluster.spec.storage.quota = Quantity(bytes: bytes)
+        } else if let text = quota.stringValue, let parsed = try? Quantity(parsing: text) {
+            cluster.spec.storage.quota = parsed
         }
         // A new EtcdCluster has no status, and no metrics yet.
         cluster.status = try? JSON.decode(ClusterStatus.self, from: resource["status"].json.utf8)

@@ -4,6 +4,7 @@ package import Logging
 import Machine
 import NIOPosix
 package import Operator
+import StatusPage
 
 /// The operator on Kubernetes. It reconciles EtcdClusters while it holds a Lease.
 package struct KubernetesOperator: Sendable {
@@ -22,6 +23,8 @@ package struct KubernetesOperator: Sendable {
     private let election: LeaderElection
     private let supervisor: Supervisor
     private let logger: Logger
+    /// The workers' events, for the status page. The oldest are dropped if nothing reads them.
+    private let progress: AsyncStream<Progress>
 
     package init(
         _ configuration: Configuration,
@@ -30,7 +33,18 @@ package struct KubernetesOperator: Sendable {
         logger: Logger
     ) {
         let api = LeasedAPIServer(server: client, election: election)
-        supervisor = Supervisor(configuration, client: client, api: api, logger: logger)
+        let reports = AsyncStream.makeStream(
+            of: Progress.self,
+            bufferingPolicy: .bufferingNewest(256)
+        )
+        supervisor = Supervisor(
+            configuration,
+            client: client,
+            api: api,
+            progress: reports.continuation,
+            logger: logger
+        )
+        progress = reports.stream
         self.election = election
         self.logger = logger
     }
@@ -64,10 +78,12 @@ package struct KubernetesOperator: Sendable {
         }
     }
 
-    /// Serves /metrics until the task is canceled, with or without the Lease.
-    package func serveMetrics(at address: MetricsAddress) async {
+    /// Serves /metrics, and optionally /status, until the task is canceled, with or without the
+    /// Lease.
+    package func serveMetrics(at address: MetricsAddress, statusPage: Bool = false) async {
+        let board: StatusBoard? = statusPage ? StatusBoard() : nil
         let group = MultiThreadedEventLoopGroup.singleton
-        let server = MetricsServer(address: address, group: group, logger: logger) {
+        let server = MetricsServer(address: address, group: group, logger: logger, board: board) {
             () throws(OperatorError) -> String in
             KubernetesMetrics.text(
                 of: self.supervisor.resources,
@@ -75,7 +91,24 @@ package struct KubernetesOperator: Sendable {
                 at: wallNow()
             )
         }
-        await server.run()
+        await withDiscardingTaskGroup { tasks in
+            tasks.addTask { await server.run() }
+            guard let board else { return }
+            tasks.addTask {
+                await board.sample { () throws(OperatorError) -> Overview in self.overview() }
+            }
+            for await report in self.progress {
+                if case .event(let event) = report { board.record(event) }
+            }
+        }
+    }
+
+    private func overview() -> Overview {
+        let isLeader = election.isHeld
+        let clusters = KubernetesMetrics.clusters(in: supervisor.resources, isLeader: isLeader)
+        var overview = Overview(of: clusters, at: wallNow())
+        overview.isStandby = !isLeader
+        return overview
     }
 }
 

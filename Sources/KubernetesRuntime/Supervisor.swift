@@ -31,6 +31,7 @@ final class Supervisor: Sendable {
 
     private let configuration: KubernetesOperator.Configuration
     private let api: any APIServer
+    private let progress: AsyncStream<Progress>.Continuation
     private let logger: Logger
     private let scopes: [Scope]
     private let nodes: Informer
@@ -44,6 +45,7 @@ final class Supervisor: Sendable {
         _ configuration: KubernetesOperator.Configuration,
         client: KubernetesClient,
         api: any APIServer,
+        progress: AsyncStream<Progress>.Continuation,
         logger: Logger
     ) {
         func informer(_ resource: APIResource, _ namespace: String?, _ label: String?) -> Informer {
@@ -70,6 +72,7 @@ final class Supervisor: Sendable {
         deletion = DataDeletion(api: api, namespaces: namespaces, clocks: .machine, logger: logger)
         self.configuration = configuration
         self.api = api
+        self.progress = progress
         self.logger = logger
     }
 
@@ -230,9 +233,6 @@ final class Supervisor: Sendable {
             clocks: .machine,
             logger: logger
         )
-        // The status and Events have everything that this stream would carry.
-        let progress = AsyncStream.makeStream(of: Progress.self).continuation
-        progress.finish()
         var specs = ResourceSpecs(records: records, logger: logger, resource: current)
         specs.backupRequests = context.backupRequests
         return ClusterWorker(

@@ -116,11 +116,7 @@ package final class LocalOperator: Sendable {
                 tasks.addTask { await self.watchWorkers() }
                 tasks.addTask { await LocalOperator.runToEnd { await self.beat() } }
                 if let address = configuration.metricsAddress {
-                    let metrics = MetricsServer(address: address, group: group, logger: logger) {
-                        () throws(OperatorError) -> String in
-                        try self.directory.metrics(self.currentReport(), logger: self.logger)
-                    }
-                    tasks.addTask { await metrics.run() }
+                    tasks.addTask { await self.serveMetrics(at: address, group) }
                 }
                 try await tasks.waitForAll()
             }
@@ -134,6 +130,24 @@ package final class LocalOperator: Sendable {
         lock.release()
         report.finish()
         if let failure { throw failure }
+    }
+
+    private func serveMetrics(
+        at address: MetricsAddress,
+        _ group: MultiThreadedEventLoopGroup
+    ) async {
+        let board: StatusBoard? = configuration.servesStatusPage ? StatusBoard() : nil
+        let server = MetricsServer(address: address, group: group, logger: logger, board: board) {
+            () throws(OperatorError) -> String in
+            try self.directory.metrics(self.currentReport(), logger: self.logger)
+        }
+        await withDiscardingTaskGroup { tasks in
+            tasks.addTask { await server.run() }
+            guard let board else { return }
+            await LocalOperator.runToEnd {
+                await board.follow(self.directory, logger: self.logger) { self.currentReport() }
+            }
+        }
     }
 
     /// Ends the members when that was asked for, and says how many go on.

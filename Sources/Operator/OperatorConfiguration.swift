@@ -12,6 +12,8 @@ package struct OperatorConfiguration: Hashable, Sendable {
     package var stopOnExit: Bool
     /// Where Prometheus may ask; nil: nowhere.
     package var metricsAddress: MetricsAddress?
+    /// Also serve the status page at `metricsAddress`.
+    package var servesStatusPage = false
 
     package init(
         stateDirectory: String,

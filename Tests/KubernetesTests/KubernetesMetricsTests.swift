@@ -29,11 +29,21 @@ import Testing
         #expect(!mentionsNew)
     }
 
+    @Test func `a cluster has the quota of its spec, as text or as a number`() {
+        var text: Object = ["metadata": ["name": "a", "namespace": "shop"]]
+        text["spec"] = ["storage": ["quota": "1Gi"]]
+        var number: Object = ["metadata": ["name": "b", "namespace": "shop"]]
+        number["spec"] = ["storage": ["quota": 4096]]
+        let clusters = KubernetesMetrics.clusters(in: [number, text], isLeader: true)
+        let quotas: [Int64] = clusters.map { $0.spec.storage.quota.bytes }
+        #expect(quotas == [1_073_741_824, 4096])
+    }
+
     @Test func `a standby reports no cluster`() {
         #expect(lines(isLeader: false) == ["etcd_operator_up 1", "etcd_operator_leader 0"])
     }
 
-    @Test func `a replica serves metrics without the Lease`() async throws {
+    @Test func `a replica serves metrics and the status page without the Lease`() async throws {
         let address = try #require(MetricsAddress("127.0.0.1:\(freePorts(1)[0])"))
         try await ScriptedAPIServer.run([]) { _, configuration in
             let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
@@ -51,7 +61,7 @@ import Testing
                 election: election,
                 logger: logger
             )
-            let serving = Task { await replica.serveMetrics(at: address) }
+            let serving = Task { await replica.serveMetrics(at: address, statusPage: true) }
             defer { serving.cancel() }
             var settings = HTTPConnection.Configuration()
             settings.usesProxy = false
@@ -61,6 +71,11 @@ import Testing
                 guard let response = try? await pool.send(request) else { return false }
                 let text = String(decoding: response.body, as: UTF8.self)
                 return text.hasSuffix("\netcd_operator_leader 0\n")
+            }
+            let page = HTTPRequest(.get, "http://\(address)/status")
+            try await eventually("the page says standby", within: .seconds(20)) {
+                guard let response = try? await pool.send(page) else { return false }
+                return String(decoding: response.body, as: UTF8.self).contains("is a standby")
             }
         }
     }

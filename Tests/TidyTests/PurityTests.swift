@@ -5,7 +5,7 @@ import Testing
     static let pure = [
         "Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Checksum", "EditDistance", "Hex",
         "ProtobufWire", "StorageDoubles",
-        "KeyspaceDoubles", "Prometheus",
+        "KeyspaceDoubles", "Prometheus", "StatusPage",
     ]
     /// What must run the same every time: it has a port for logs, but nothing else from outside.
     static let deterministic = [

@@ -32,11 +32,24 @@ package struct MetricsAddress: Hashable, Sendable, CustomStringConvertible {
     package var description: String { hostPort(host, port) }
 }
 
-/// Answers `GET /metrics`. Whoever asks can neither change anything nor use up what members need.
+/// Serves `GET /metrics`, and optionally the status page. A client can neither change anything nor
+/// exhaust resources that members need.
 package struct MetricsServer: Sendable {
+    struct Response {
+        let status: HTTPResponseStatus
+        let body: String
+        var headers: HTTPHeaders = ["Content-Type": Exposition.contentType]
+
+        init(_ status: HTTPResponseStatus, _ body: String) {
+            self.status = status
+            self.body = body
+        }
+    }
+
     private let address: MetricsAddress
     private let group: MultiThreadedEventLoopGroup
     private let logger: Logger
+    private let board: StatusBoard?
     private let read: @Sendable () throws(OperatorError) -> String
     private let looks = Looks()
 
@@ -50,16 +63,20 @@ package struct MetricsServer: Sendable {
 
     package typealias Failure = OperatorError
 
-    /// - Parameter read: Returns the metrics. It may block.
+    /// - Parameters:
+    ///   - board: Nil if the status page is off.
+    ///   - read: Returns the metrics. It may block.
     package init(
         address: MetricsAddress,
         group: MultiThreadedEventLoopGroup,
         logger: Logger,
+        board: StatusBoard?,
         read: @escaping @Sendable () throws(Failure) -> String
     ) {
         self.address = address
         self.group = group
         self.logger = logger
+        self.board = board
         self.read = read
     }
 
@@ -122,14 +139,13 @@ package struct MetricsServer: Sendable {
             for try await part in inbound {
                 if case .head(let head) = part { request = head }
                 guard case .end = part, let request else { continue }
-                let (status, text) = await answer(to: request)
-                let headers: HTTPHeaders = [
-                    "Content-Type": Exposition.contentType,
-                    "Content-Length": "\(text.utf8.count)",
-                ]
+                let response = await answer(to: request)
+                let text = response.body
+                var headers = response.headers
+                headers.add(name: "Content-Length", value: "\(text.utf8.count)")
                 let head = HTTPResponseHead(
                     version: request.version,
-                    status: status,
+                    status: response.status,
                     headers: headers
                 )
                 try await outbound.write(.head(head))
@@ -138,26 +154,32 @@ package struct MetricsServer: Sendable {
                 }
                 // Returns when all of it is on its way: closing drops the rest.
                 try await connection.channel.writeAndFlush(HTTPServerResponsePart.end(nil))
-                guard request.isKeepAlive else { return }
+                guard request.isKeepAlive, !headers.contains(name: "connection") else { return }
             }
         }
     }
 
-    private func answer(to request: HTTPRequestHead) async -> (HTTPResponseStatus, String) {
-        guard request.uri.prefix(while: { $0 != "?" }) == "/metrics" else {
-            return (.notFound, "not found; use /metrics\n")
+    private func answer(to request: HTTPRequestHead) async -> Response {
+        let path = String(request.uri.prefix(while: { $0 != "?" }))
+        let paths: [String] = board == nil ? ["/metrics"] : ["/metrics", StatusBoard.path]
+        guard paths.contains(path) else {
+            return Response(.notFound, "not found; use \(paths.joined(separator: " or "))\n")
         }
         guard [.GET, .HEAD].contains(request.method) else {
-            return (.methodNotAllowed, "method not allowed; use GET or HEAD\n")
+            return Response(.methodNotAllowed, "method not allowed; use GET or HEAD\n")
+        }
+        if let board, path == StatusBoard.path {
+            return board.response(to: String(request.uri.dropFirst(path.count + 1)))
         }
         guard let answer = await looks.answer(within: .seconds(5), read) else {
-            return (
-                .serviceUnavailable, "timed out reading the cluster state; check for a hung disk\n"
+            return Response(
+                .serviceUnavailable,
+                "timed out reading the cluster state; check for a hung disk\n"
             )
         }
         switch answer {
-        case .success(let text): return (.ok, text)
-        case .failure(let error): return (.internalServerError, "\(error)\n")
+        case .success(let text): return Response(.ok, text)
+        case .failure(let error): return Response(.internalServerError, "\(error)\n")
         }
     }
 }

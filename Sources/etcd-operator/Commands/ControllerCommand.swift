@@ -48,10 +48,13 @@ struct ControllerCommand: AsyncParsableCommand {
     )
     var metricsAddress: MetricsAddress?
 
+    @OptionGroup var page: StatusPageOption
+
     @Flag(help: "Write debug logs of each step to standard error.")
     var verbose = false
 
     func validate() throws {
+        try page.check(metricsAddress)
         if memberImage.isEmpty { throw ValidationError("--member-image must not be empty") }
         if leaseName.isEmpty { throw ValidationError("--lease-name must not be empty") }
         if let policy = memberImagePullPolicy,
@@ -102,7 +105,8 @@ struct ControllerCommand: AsyncParsableCommand {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await controller.run() }
             if let address = metricsAddress {
-                group.addTask { await controller.serveMetrics(at: address) }
+                let statusPage = page.statusPage
+                group.addTask { await controller.serveMetrics(at: address, statusPage: statusPage) }
             }
             group.addTask { await interruption.first() }
             try await group.next()

@@ -65,8 +65,14 @@ struct Run: AsyncParsableCommand {
     )
     var metricsAddress: MetricsAddress?
 
+    @OptionGroup var page: StatusPageOption
+
     @Flag(help: "Write debug logs of each step to standard error.")
     var verbose = false
+
+    func validate() throws {
+        try page.check(metricsAddress)
+    }
 
     func run() async throws {
         try checkSpecs()
@@ -83,6 +89,7 @@ struct Run: AsyncParsableCommand {
             stopOnExit: stopOnExit
         )
         configuration.metricsAddress = metricsAddress
+        configuration.servesStatusPage = page.statusPage
         // Lines of a log between them would garble lines that are renewed in place.
         let terminal = verbose ? Terminal.standardOutput.plain : Terminal.standardOutput
         var display = RunDisplay(

@@ -1,0 +1,187 @@
+import ClusterAPI
+import Planning
+import StatusPage
+import Testing
+
+@Suite struct StatusPageTests {
+    private let now = Timestamp(seconds: 1000)
+
+    private func cluster(
+        _ name: String = "orders",
+        _ change: (inout ClusterStatus) -> Void = { _ in }
+    ) -> EtcdCluster {
+        var status = ClusterStatus(phase: "Running", leader: "\(name)-0", revision: 7, dbSize: 4096)
+        status.set(.available, .true, reason: "Serving", message: "serving", at: now)
+        change(&status)
+        var cluster = EtcdCluster(metadata: Metadata(name: name, namespace: "shop"))
+        cluster.status = status
+        return cluster
+    }
+
+    private func history(of clusters: [EtcdCluster]) -> StatusHistory {
+        var history = StatusHistory()
+        history.record(Overview(of: clusters, at: now))
+        return history
+    }
+
+    private func html(_ history: StatusHistory, query: String = "") -> String {
+        Page(history, query: query, at: now).html.source
+    }
+
+    private func event(_ message: String, reason: String = "Killed", count: Int = 1) -> Event {
+        let name = ClusterName(namespace: "shop", name: "orders")
+        return Event(
+            time: now,
+            cluster: name,
+            type: .warning,
+            reason: reason,
+            message: message,
+            count: count
+        )
+    }
+
+    private func html(showing event: Event) -> String {
+        var recorded = history(of: [cluster()])
+        recorded.record(event)
+        return html(recorded)
+    }
+
+    private func occurrences(of part: String, in text: String) -> Int {
+        text.ranges(of: part).count
+    }
+
+    @Test func `the most urgent cluster is shown unless the URL names another`() {
+        let broken = cluster("zebra") { status in
+            status.set(.available, .false, reason: "NoQuorum", message: "1 of 3", at: now)
+        }
+        let recorded = history(of: [cluster(), broken])
+        let first = html(recorded)
+        #expect(first.contains("<title>1 critical, 1 healthy"))
+        #expect(first.contains("<h1>shop/zebra"))
+        #expect(first.contains("Clients cannot write"))
+        #expect(html(recorded, query: "cluster=shop%2Forders").contains("<h1>shop/orders"))
+    }
+
+    @Test func `an unknown cluster is not found, and its name is not repeated`() {
+        let page = Page(history(of: [cluster()]), query: "cluster=shop/missing", at: now)
+        #expect(!page.isFound)
+        #expect(!page.html.source.contains("missing"))
+    }
+
+    @Test func `a stopped cluster is not an outage`() {
+        let stopped = cluster { status in
+            status.phase = "Stopped"
+            status.set(.available, .false, reason: "Stopped", message: "stopped", at: now)
+        }
+        #expect(html(history(of: [stopped])).contains("<title>1 stopped"))
+    }
+
+    @Test func `the plan, its blocker and the restorable window are shown`() {
+        var backup = BackupStatus(store: "/backups")
+        backup.recoverable = BackupStatus.Recoverable(
+            from: BackupStatus.Recoverable.Point(revision: 3, time: Timestamp(seconds: 60)),
+            to: BackupStatus.Recoverable.Point(revision: 6, time: Timestamp(seconds: 990))
+        )
+        let blocked = cluster { status in
+            status.plan = PlanStatus(next: "add a learner", reason: "scaling", blockedBy: "NoSpace")
+            status.backup = backup
+        }
+        let text = html(history(of: [blocked]))
+        for part in ["add a learner", "NoSpace", "revision 3", "revision 6", "10s ago"] {
+            #expect(text.contains(part), "\(part)")
+        }
+    }
+
+    @Test func `markup and control characters in a message are escaped`() {
+        let text = html(showing: event("<script>\"a\" & 'b'\u{202E}<\u{338}"))
+        #expect(text.contains("&lt;script&gt;&quot;a&quot; &amp; &#39;b&#39;\\u202e&lt"))
+        #expect(!text.contains("<script"))
+        let scalars: [Unicode.Scalar] = Array(text.unicodeScalars)
+        let hasRawBracket = zip(scalars, scalars.dropFirst()).contains { pair in
+            pair.0 == "<" && pair.1.value == 0x338
+        }
+        #expect(!hasRawBracket)
+    }
+
+    @Test func `a member's last log line is withheld for every cause of exit`() {
+        let line = "key hunter2"
+        let causes: [ExitCause] = [
+            .configuration(line), .binaryMissing(line), .portInUse(line), .dataLocked(line),
+            .outOfMemory(line), .noSpace(line), .corruption(line), .diskFailure(line),
+            .refused(line), .failed(code: 1, lastWords: line), .failed(code: -1, lastWords: line),
+            .unseen(lastWords: line),
+        ]
+        for cause in causes {
+            let text = html(showing: event("orders-1 \(cause)"))
+            #expect(text.contains("orders-1 \(cause.summary): [withheld]"), "\(cause)")
+            #expect(!text.contains("hunter2"), "\(cause)")
+        }
+    }
+
+    @Test(arguments: [
+        "spec rejected, the last accepted spec stays in effect: unknown field hunter2",
+        "restart orders-1: spec.settings.extraArgs {} -> {auth-token: hunter2}",
+        "/usr/bin/etcdutl snapshot restore failed: bad key hunter2",
+    ])
+    func `text from a spec or a tool is withheld`(message: String) {
+        let text = html(showing: event(message))
+        #expect(text.contains("[withheld]"))
+        #expect(!text.contains("hunter2"))
+    }
+
+    @Test func `a spec error that is a whole message is withheld`() {
+        #expect(!html(showing: event("hunter2", reason: "SpecRejected")).contains("hunter2"))
+    }
+
+    @Test func `the timeline is bounded, and counts repetitions`() {
+        var recorded = history(of: [cluster()])
+        for number in 0..<100 { recorded.record(event("event \(number).")) }
+        recorded.record(event("event 99.", count: 2))
+        let text = html(recorded)
+        #expect(occurrences(of: "<li ", in: text) == 30)
+        #expect(occurrences(of: "event 99.", in: text) == 1)
+        #expect(text.contains("Killed ×2"))
+    }
+
+    @Test func `a deleted cluster's events are forgotten`() {
+        var recorded = history(of: [cluster()])
+        recorded.record(event("an old event"))
+        recorded.record(Overview(of: [], at: now))
+        recorded.record(Overview(of: [cluster()], at: now))
+        #expect(!html(recorded).contains("an old event"))
+    }
+
+    @Test func `a plot has a gap while no member serves`() {
+        var recorded = StatusHistory()
+        let revisions: [Int64?] = [1, 2, nil, 3, 4]
+        for (index, revision) in revisions.enumerated() {
+            let time = Timestamp(seconds: 980 + 5 * Int64(index))
+            let sampled = cluster { status in status.revision = revision }
+            recorded.record(Overview(of: [sampled], at: time))
+        }
+        let text = html(recorded)
+        #expect(text.contains("d=\"M0,100 150,66h0\""))
+        #expect(text.contains("d=\"M450,33 600,0h0\""))
+    }
+
+    @Test func `an old overview is not reported as healthy`() {
+        let later = Timestamp(seconds: 1100)
+        let text = Page(history(of: [cluster()]), query: "", at: later).html.source
+        #expect(text.contains("<title>State unknown"))
+        #expect(text.contains("This page is out of date."))
+    }
+
+    @Test func `a failed read is shown until the next one succeeds`() {
+        var recorded = history(of: [cluster()])
+        recorded.recordFailure("permission denied")
+        #expect(html(recorded).contains("permission denied"))
+        recorded.record(Overview(of: [cluster()], at: now))
+        #expect(!html(recorded).contains("permission denied"))
+    }
+
+    @Test func `the page reloads unless it is paused`() {
+        let recorded = history(of: [cluster()])
+        #expect(html(recorded).contains("http-equiv=\"refresh\""))
+        #expect(!html(recorded, query: "refresh=off").contains("http-equiv"))
+    }
+}
