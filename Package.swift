@@ -26,6 +26,11 @@ let arguments: Target.Dependency = .product(
 // An arrow of Sources/Docs.docc/Architecture.md is a dependency here; TidyTests compares the two.
 let package = Package(
     name: "etcd-operator",
+    products: [
+        .executable(name: "etcd-operator", targets: ["etcd-operator"]),
+        .executable(name: "etcd-member", targets: ["etcd-member"]),
+        .executable(name: "simulate", targets: ["simulate"]),
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
@@ -361,4 +366,5 @@ if let selected = Context.environment["ETCD_OPERATOR_TEST_TARGET"] {
         }
     }
     package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !needed.contains($0.name) }
 }
