@@ -219,13 +219,15 @@ let package = Package(
         ),
 
         // Level 4: programs.
+        .plugin(name: "RecordCommit", capability: .buildTool(), path: "Sources/RecordCommit"),
+        .target(name: "BuildCommit", plugins: ["RecordCommit"]),
         .executableTarget(name: "etcd-member", dependencies: ["Server", "MemberCommands"]),
         .executableTarget(
             name: "etcd-operator",
             dependencies: [
                 "Operator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning", "YAML",
                 "Storage", "Backup", "Agent", "KubernetesAPI", "KubernetesRuntime", "MutualTLS",
-                "Credentials", arguments, logging,
+                "Credentials", "BuildCommit", arguments, logging,
             ]
         ),
         .executableTarget(
@@ -345,6 +347,7 @@ for target in package.targets where requestPath.contains(target.name) {
 }
 
 for target in package.targets where target.type != .system && target.name != "EtcdProto" {
+    if target.type == .plugin { continue }  // SwiftPM allows no settings on a plugin.
     target.swiftSettings = settings + (target.swiftSettings ?? [])
     // Most tests only say what is expected: optimising that took more than half of a build's time.
     if target.type == .test, !modelled.contains(target.name) {
@@ -365,6 +368,6 @@ if let selected = Context.environment["ETCD_OPERATOR_TEST_TARGET"] {
             pending.append(dependency)
         }
     }
-    package.targets.removeAll { !needed.contains($0.name) }
+    package.targets.removeAll { $0.type != .plugin && !needed.contains($0.name) }
     package.products.removeAll { !needed.contains($0.name) }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import BuildCommit
 import ClusterAPI
 
 struct Version: ParsableCommand {
@@ -6,7 +7,7 @@ struct Version: ParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "version",
-        abstract: "Print the operator version and the API version of its resources.",
+        abstract: "Print the operator's release, commit and resource API version.",
         discussion: """
             EXAMPLES
               etcd-operator version
@@ -16,5 +17,6 @@ struct Version: ParsableCommand {
     func run() {
         print("etcd-operator \(Version.current)")
         print("resources     \(EtcdCluster.apiVersion) \(EtcdCluster.kind), \(EtcdBackup.kind)")
+        print("commit        \(buildCommit())")
     }
 }
