@@ -189,6 +189,8 @@ package final class MemberProgram: ProgramStore {
         let pinned = place(try sha256(temporary), source)
         let path = "\(folder)/\(pinned.program)"
         try disk.createDirectory(path.parent)
+        // Before the binary, whose presence says that the copy is complete.
+        try BundledRuntime(of: source, on: disk).copy(into: path.parent)
         try disk.rename(temporary, to: path)
         try disk.syncDirectory(path.parent)
         if let status = try disk.status(path) {
