@@ -60,6 +60,25 @@ import Testing
         #expect(Set(heads).count == heads.count)
     }
 
+    @Test func `the phase is always reported, and the reason only while the plan is blocked`() {
+        func samples(_ plan: PlanStatus) -> [String] {
+            var cluster = Self.cluster()
+            cluster.status?.phase = "Refused"
+            cluster.status?.plan = plan
+            let now = Timestamp(seconds: 100)
+            let text = ClusterMetrics.text(of: [cluster], at: now, isManaged: true)
+            let lines: [String] = text.split(separator: "\n").map { String($0) }
+            return lines.filter {
+                $0.hasPrefix("etcd_operator_phase") || $0.hasPrefix("etcd_operator_blocked")
+            }
+        }
+        let phase = #"etcd_operator_phase{namespace="shop",cluster="orders",phase="Refused"} 1"#
+        let blocked =
+            #"etcd_operator_blocked{namespace="shop",cluster="orders",reason="NoSpace"} 1"#
+        #expect(samples(PlanStatus(reason: "", waitingFor: "a member")) == [phase])
+        #expect(samples(PlanStatus(reason: "", blockedBy: "NoSpace")) == [phase, blocked])
+    }
+
     @Test func `each rejected spec file has one sample, with its path escaped`() {
         let text = ClusterMetrics.text(
             of: [],

@@ -68,7 +68,7 @@ package enum ClusterMetrics {
         label.escapingControls(keepingLayout: true)
     }
 
-    private static let all = overview + backups + losses + drills
+    private static let all = overview + plans + backups + losses + drills
 
     private static let overview = [
         Metric("desired_members", "Number of voting members requested by the spec.") {
@@ -115,6 +115,16 @@ package enum ClusterMetrics {
         },
         Metric("certificate_expiry_timestamp_seconds", "Earliest expiry of a certificate in use.") {
             one($0.status.tls?.expiresAt?.seconds)
+        },
+    ]
+
+    private static let plans: [Metric] = [
+        Metric("phase", "Current phase, as a label; always 1.") { seen in
+            [Sample(labels: [("phase", visible(seen.status.phase))], value: 1)]
+        },
+        Metric("blocked", "Present while the plan is blocked, with the reason; always 1.") { seen in
+            guard let reason = seen.status.plan?.blockedBy else { return [] }
+            return [Sample(labels: [("reason", visible(reason))], value: 1)]
         },
     ]
 
