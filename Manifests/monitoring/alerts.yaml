@@ -1,0 +1,253 @@
+# Prometheus alerting rules for etcd-operator and the members; see Sources/Docs.docc/Monitoring.md.
+#
+# They expect the job etcd-operator, and members in jobs whose names start with etcd-member, with
+# the labels namespace, cluster and member. prometheus.yaml and the chart's PodMonitors set these.
+#
+# Aggregating by cluster keeps an alert pending or firing when another operator replica takes over.
+groups:
+  - name: etcd-operator
+    rules:
+      - alert: EtcdOperatorAbsent
+        expr: |
+          (
+            (up{job="etcd-operator"} == 0 or etcd_operator_up == 0)
+            unless on (job, namespace) etcd_operator_leader == 1
+          )
+          or (absent(up{job="etcd-operator"}) and on () absent(etcd_operator_up))
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No operator is running or reachable, so clusters are not healed or backed up.
+          runbook_url: Troubleshooting.md#the-operator-is-absent
+
+      - alert: EtcdOperatorNoLeader
+        expr: max by (job, namespace) (etcd_operator_leader) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No operator replica in {{ $labels.namespace }} holds the Lease.
+          runbook_url: Troubleshooting.md#the-operator-is-absent
+
+      - alert: EtcdSpecFileRejected
+        expr: etcd_operator_spec_file_rejected == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The operator rejects {{ $labels.file }}, so its edits are not applied.
+          runbook_url: Troubleshooting.md#the-operator-is-blocked
+
+  - name: etcd-clusters
+    rules:
+      # Clusters that were stopped on purpose.
+      - record: cluster:etcd_operator_stopped:max
+        expr: |
+          max by (namespace, cluster) (
+            etcd_operator_phase{phase=~"Stopping|Stopped|Hibernated|Deleting"}
+          )
+
+      # Clusters that are not expected to serve clients.
+      - record: cluster:etcd_operator_offline:max
+        expr: |
+          cluster:etcd_operator_stopped:max
+          or max by (namespace, cluster) (etcd_operator_phase{phase="Bootstrapping"})
+
+      # The second half covers clusters that no operator reports.
+      - alert: EtcdNoQuorum
+        expr: |
+          (
+            max by (namespace, cluster) (
+              etcd_operator_condition{type="QuorumHealthy", status="False"}
+            )
+            unless cluster:etcd_operator_offline:max
+          )
+          or (
+            count by (namespace, cluster) (up{job=~"etcd-member.*"})
+            unless on (namespace, cluster) etcd_server_has_leader == 1
+            unless on (namespace, cluster) etcd_operator_members
+          )
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no quorum."
+          runbook_url: Troubleshooting.md#there-is-no-quorum
+
+      - alert: EtcdQuorumUnknown
+        expr: |
+          max by (namespace, cluster) (
+            etcd_operator_condition{type="QuorumHealthy", status="Unknown"}
+          )
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The operator cannot check {{ $labels.namespace }}/{{ $labels.cluster }}.
+          runbook_url: Troubleshooting.md#the-operator-is-blocked
+
+      # The second half covers members that no operator reports.
+      - alert: EtcdMemberDown
+        expr: |
+          (
+            max by (namespace, cluster, member) (etcd_operator_member_healthy) == 0
+            unless on (namespace, cluster) cluster:etcd_operator_stopped:max
+          )
+          or (
+            max by (namespace, cluster, member) (up{job=~"etcd-member.*"}) == 0
+            unless on (namespace, cluster) etcd_operator_members
+          )
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Member {{ $labels.member }} of {{ $labels.namespace }}/{{ $labels.cluster }} is down.
+          runbook_url: Troubleshooting.md#a-member-is-unresponsive
+
+      - alert: EtcdMemberNotScraped
+        expr: |
+          max by (namespace, cluster, member) (etcd_operator_member_healthy) == 1
+          unless on (namespace, cluster, member) up{job=~"etcd-member.*"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Prometheus does not scrape member {{ $labels.member }} of
+            {{ $labels.namespace }}/{{ $labels.cluster }}, so its quota and disk are not monitored.
+          runbook_url: Troubleshooting.md#a-member-is-not-scraped
+
+      - alert: EtcdLeaderChurn
+        expr: |
+          max by (namespace, cluster) (
+            increase(etcd_server_leader_changes_seen_total{job=~"etcd-member.*"}[15m])
+          ) >= 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The leader of {{ $labels.namespace }}/{{ $labels.cluster }} changed
+            {{ $value | printf "%.0f" }} times in 15 minutes.
+          runbook_url: Troubleshooting.md#elections-are-frequent-or-the-disk-is-slow
+
+      - alert: EtcdSlowDisk
+        expr: |
+          histogram_quantile(0.99, sum by (namespace, cluster, member, le) (
+            rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~"etcd-member.*"}[5m])
+          )) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            WAL syncs of member {{ $labels.member }} of
+            {{ $labels.namespace }}/{{ $labels.cluster }} take {{ $value | humanizeDuration }}
+            at the 99th percentile.
+          runbook_url: Troubleshooting.md#elections-are-frequent-or-the-disk-is-slow
+
+      - alert: EtcdQuotaNearlyFull
+        expr: |
+          max by (namespace, cluster) (
+            etcd_mvcc_db_total_size_in_bytes{job=~"etcd-member.*"}
+            / (etcd_server_quota_backend_bytes > 0)
+          ) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.namespace }}/{{ $labels.cluster }} uses {{ $value | humanizePercentage }} of
+            its quota.
+          runbook_url: Troubleshooting.md#database-space-exceeded
+
+      # With a quorum, only the NOSPACE alarm makes a bootstrapped cluster unavailable for long.
+      - alert: EtcdQuotaExceeded
+        expr: |
+          max by (namespace, cluster) (etcd_operator_condition{type="Available", status="False"})
+          and on (namespace, cluster) etcd_operator_has_quorum == 1
+          and on (namespace, cluster) etcd_operator_condition{type="Degraded", status="True"}
+          unless cluster:etcd_operator_offline:max
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has a quorum but rejects puts."
+          runbook_url: Troubleshooting.md#database-space-exceeded
+
+      - alert: EtcdDataInconsistent
+        expr: |
+          max by (namespace, cluster) (
+            etcd_operator_condition{type="DataConsistent", status="False"}
+          )
+        labels: {severity: critical}
+        annotations:
+          summary: The members of {{ $labels.namespace }}/{{ $labels.cluster }} hold different data.
+          runbook_url: Troubleshooting.md#data-has-diverged
+
+      - alert: EtcdRecoveredFromDataLoss
+        expr: time() - max by (namespace, cluster) (etcd_operator_data_loss_timestamp_seconds) < 3600
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.namespace }}/{{ $labels.cluster }} was rebuilt after a data loss, and may
+            lack acknowledged writes.
+          runbook_url: Troubleshooting.md#a-majority-is-lost
+
+      - alert: EtcdReconcileBlocked
+        expr: max by (namespace, cluster, reason) (etcd_operator_blocked)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.namespace }}/{{ $labels.cluster }} is blocked by {{ $labels.reason }}.
+          runbook_url: Troubleshooting.md#the-operator-is-blocked
+
+      - alert: EtcdDegraded
+        expr: |
+          max by (namespace, cluster) (etcd_operator_condition{type="Degraded", status="True"})
+          unless on (namespace, cluster) etcd_operator_blocked
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has an unresolved problem."
+          runbook_url: Troubleshooting.md#first-commands
+
+      - alert: EtcdBackupFailing
+        expr: |
+          max by (namespace, cluster) (
+            etcd_operator_condition{type="BackupHealthy", status="False"}
+          )
+          unless cluster:etcd_operator_stopped:max
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Backups of {{ $labels.namespace }}/{{ $labels.cluster }} are failing or damaged, or miss
+            their schedule or objectives.
+          runbook_url: Troubleshooting.md#backups-or-drills-fail
+
+      - alert: EtcdBackupStale
+        expr: |
+          (
+            max by (namespace, cluster) (etcd_operator_backup_lag_seconds) > 25 * 3600
+            or max by (namespace, cluster) (etcd_operator_backups) == 0
+          )
+          unless cluster:etcd_operator_stopped:max
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no backup from the last day."
+          runbook_url: Troubleshooting.md#backups-or-drills-fail
+
+      # Waits for the first retry, which follows after 10 minutes.
+      - alert: EtcdRestoreDrillFailed
+        expr: max by (namespace, cluster) (etcd_operator_restore_drill_passed) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Backups of {{ $labels.namespace }}/{{ $labels.cluster }} may not be restorable.
+          runbook_url: Troubleshooting.md#backups-or-drills-fail
+
+      - alert: EtcdCertificateExpiring
+        expr: |
+          min by (namespace, cluster) (etcd_operator_certificate_expiry_timestamp_seconds) - time()
+          < 7 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A certificate of {{ $labels.namespace }}/{{ $labels.cluster }} has expired or expires
+            within a week.
+          runbook_url: Troubleshooting.md#a-certificate-is-expiring
