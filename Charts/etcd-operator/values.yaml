@@ -25,6 +25,37 @@ metrics:
   enabled: true
   port: 9379
 
+# A read-only status page at /status on the metrics port, without authentication.
+statusPage: false
+
+# The PodMonitors and the rules need the Prometheus Operator's CRDs.
+monitoring:
+  # Added to the PodMonitors and the PrometheusRule, so that your Prometheus selects them.
+  labels: {}
+  podMonitors:
+    # Scrape the operator and the members.
+    enabled: false
+    # Each cluster with TLS has its own CA, and gets a PodMonitor in its namespace:
+    #   - namespace: default
+    #     name: secure
+    #     # The Secret with Prometheus's tls.crt and tls.key; "" for no client certificate.
+    #     # Defaults to NAME-client, which has them only with spec.tls.mode Auto.
+    #     clientSecret: prometheus-etcd-tls
+    tlsClusters: []
+  rules:
+    # The alerts cover all clusters, so enable them in only one release.
+    enabled: false
+    # Where you publish the manual's Troubleshooting.md. Alerts link to its sections.
+    runbookURL: Troubleshooting.md
+    # Names of alerts to leave out.
+    disabled: []
+  dashboard:
+    # A ConfigMap with the Grafana dashboard.
+    enabled: false
+    # The labels by which Grafana's sidecar finds it.
+    labels:
+      grafana_dashboard: "1"
+
 resources:
   requests:
     cpu: 50m

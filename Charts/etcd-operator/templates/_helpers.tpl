@@ -27,3 +27,8 @@ subjects:
     name: {{ include "etcd-operator.name" . }}
     namespace: {{ .Release.Namespace | quote }}
 {{- end }}
+
+{{/* The chart's labels and a user's. Takes a list of the root context and the user's labels. */}}
+{{- define "etcd-operator.labelsWith" -}}
+{{ merge (include "etcd-operator.labels" (first .) | fromYaml) (last . | default dict) | toYaml }}
+{{- end }}

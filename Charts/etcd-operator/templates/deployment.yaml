@@ -34,6 +34,12 @@ spec:
             {{- if .Values.metrics.enabled }}
             - --metrics-address=[$(POD_IP)]:{{ .Values.metrics.port }}
             {{- end }}
+            {{- if .Values.statusPage }}
+            {{- if not .Values.metrics.enabled }}
+            {{- fail "statusPage is served on the metrics port: set metrics.enabled to true" }}
+            {{- end }}
+            - --status-page
+            {{- end }}
           env:
             - name: MEMBER_IMAGE
               value: {{ include "etcd-operator.image" . | quote }}

@@ -1,0 +1,10 @@
+{{- if ((.Values.monitoring).dashboard).enabled }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "etcd-operator.name" . }}-dashboard
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "etcd-operator.labelsWith" (list . .Values.monitoring.dashboard.labels) | nindent 4 }}
+data:
+  etcd-operator.json: | {{- .Files.Get "files/dashboard.json" | trim | nindent 4 }}
+{{- end }}
