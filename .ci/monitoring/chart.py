@@ -1,0 +1,143 @@
+"""Checks what the chart renders for monitoring."""
+
+import json
+import tempfile
+import unittest
+from typing import Any
+
+from monitoring import (
+    ROOT,
+    CommandFailed,
+    alerts,
+    dashboard,
+    documents,
+    rule_groups,
+    run,
+)
+
+SECURE = {"namespace": "shop", "name": "secure"}
+
+
+def render(kind: str, **values: Any) -> list[Any]:
+    values = {"image": {"repository": "etcd-operator"}, "crds": {"install": False}, **values}
+    text = run(
+        *("helm", "template", "etcd-operator", ROOT / "Charts/etcd-operator"),
+        *("--namespace", "system", "--kube-version", "1.29.0", "--values", "-"),
+        stdin=json.dumps(values),
+    )
+    return [document for document in documents(text) if document["kind"] == kind]
+
+
+def monitors(*tls_clusters: Any, **values: Any) -> list[Any]:
+    settings = {"podMonitors": {"enabled": True, "tlsClusters": tls_clusters}}
+    return render("PodMonitor", monitoring=settings, **values)
+
+
+def target(monitor: Any, namespace: str, cluster: str) -> Any:
+    """The labels of a cluster's first Pod after relabeling, or None if Prometheus drops it."""
+    labels = {
+        "__meta_kubernetes_namespace": namespace,
+        "__meta_kubernetes_pod_label_etcd_operator_dev_cluster": cluster,
+        "__meta_kubernetes_pod_label_etcd_operator_dev_member": f"{cluster}-0",
+    }
+    keys = {"sourceLabels": "source_labels", "targetLabel": "target_label"}
+    job = {
+        "job_name": "pods",
+        "static_configs": [{"targets": ["127.0.0.1:2379"], "labels": labels}],
+        "relabel_configs": [
+            {keys.get(key, key): value for key, value in step.items()}
+            for step in monitor["spec"]["podMetricsEndpoints"][0]["relabelings"]
+        ],
+    }
+    with tempfile.NamedTemporaryFile("w") as file:
+        json.dump({"scrape_configs": [job]}, file)
+        file.flush()
+        found = run("promtool", "check", "service-discovery", "--timeout=1s", file.name, "pods")
+    return json.loads(found)[0]["labels"] or None
+
+
+class Chart(unittest.TestCase):
+    def test_monitoring_is_off_by_default_and_with_the_values_of_an_older_release(self) -> None:
+        for kind in ("PodMonitor", "PrometheusRule", "ConfigMap"):
+            self.assertEqual(render(kind), [])
+            self.assertEqual(render(kind, monitoring=None, statusPage=None), [])
+
+    def test_the_status_page_is_an_option(self) -> None:
+        def arguments(**values: Any) -> Any:
+            pod = render("Deployment", **values)[0]["spec"]["template"]["spec"]
+            return pod["containers"][0]["args"]
+
+        self.assertNotIn("--status-page", arguments())
+        self.assertEqual(arguments(statusPage=True), [*arguments(), "--status-page"])
+
+    def test_the_rules_equal_their_source(self) -> None:
+        settings = {"labels": {"release": "main"}, "rules": {"enabled": True}}
+        [rule] = render("PrometheusRule", monitoring=settings)
+        self.assertEqual(rule["spec"], {"groups": rule_groups()})
+        self.assertEqual(rule["metadata"]["labels"]["release"], "main")
+
+    def test_alerts_can_be_disabled_and_linked_elsewhere(self) -> None:
+        url = "https://docs.example.com/etcd"
+        settings = {"enabled": True, "runbookURL": url, "disabled": ["EtcdSlowDisk"]}
+        [rule] = render("PrometheusRule", monitoring={"rules": settings})
+        kept = alerts(rule["spec"]["groups"])
+        self.assertEqual(set(kept), set(alerts(rule_groups())) - {"EtcdSlowDisk"})
+        link = kept["EtcdNoQuorum"]["annotations"]["runbook_url"]
+        self.assertEqual(link, f"{url}#there-is-no-quorum")
+
+    def test_the_dashboard_equals_its_source(self) -> None:
+        [config] = render("ConfigMap", monitoring={"dashboard": {"enabled": True}})
+        self.assertEqual(json.loads(config["data"]["etcd-operator.json"]), dashboard())
+        self.assertEqual(config["metadata"]["labels"]["grafana_dashboard"], "1")
+
+    def test_the_operator_monitor_selects_the_metrics_port(self) -> None:
+        monitor = monitors()[0]
+        pod = render("Deployment")[0]["spec"]["template"]
+        [endpoint] = monitor["spec"]["podMetricsEndpoints"]
+        self.assertEqual(monitor["spec"]["selector"]["matchLabels"], pod["metadata"]["labels"])
+        self.assertIn(endpoint["port"], [p["name"] for p in pod["spec"]["containers"][0]["ports"]])
+        self.assertTrue(endpoint["honorLabels"])
+        self.assertEqual(target(monitor, "system", "")["job"], "etcd-operator")
+
+    def test_members_are_scraped_in_the_watched_namespaces(self) -> None:
+        self.assertEqual(monitors()[1]["spec"]["namespaceSelector"], {"any": True})
+        confined = monitors(watchNamespaces=["shop"])[1]
+        self.assertEqual(confined["spec"]["namespaceSelector"], {"matchNames": ["shop"]})
+
+    def test_a_tls_cluster_is_scraped_only_by_its_own_monitor(self) -> None:
+        _, plain, secure = monitors(SECURE)
+        self.assertIsNone(target(plain, "shop", "secure"))
+        self.assertEqual(secure["metadata"]["namespace"], "shop")
+        self.assertEqual(secure["spec"]["podMetricsEndpoints"][0]["scheme"], "https")
+        for labels, address in [
+            (target(plain, "other", "secure"), "127.0.0.1:2379"),
+            (target(secure, "shop", "secure"), "secure-0.secure-peers.shop.svc:2379"),
+        ]:
+            found = [labels[key] for key in ("job", "cluster", "member", "__address__")]
+            self.assertEqual(found, ["etcd-member", "secure", "secure-0", address])
+
+    def test_the_client_certificate_can_be_replaced_or_left_out(self) -> None:
+        def tls(**entry: str) -> Any:
+            return monitors(SECURE | entry)[2]["spec"]["podMetricsEndpoints"][0]["tlsConfig"]
+
+        ca = {"ca": {"secret": {"name": "secure-client", "key": "ca.crt"}}}
+        self.assertEqual(tls(clientSecret=""), ca)
+        for found, name in [(tls(), "secure-client"), (tls(clientSecret="own"), "own")]:
+            certificate = {"secret": {"name": name, "key": "tls.crt"}}
+            key = {"name": name, "key": "tls.key"}
+            self.assertEqual(found, {**ca, "cert": certificate, "keySecret": key})
+
+    def test_contradictory_or_misspelled_values_are_refused(self) -> None:
+        no_metrics = {"enabled": False}
+        with self.assertRaisesRegex(CommandFailed, "statusPage .* set metrics.enabled"):
+            render("Deployment", statusPage=True, metrics=no_metrics)
+        with self.assertRaisesRegex(CommandFailed, "podMonitors .* set metrics.enabled"):
+            monitors(metrics=no_metrics)
+        with self.assertRaisesRegex(CommandFailed, "shop .* is not in watchNamespaces"):
+            monitors(SECURE, watchNamespaces=["other"])
+        with self.assertRaisesRegex(CommandFailed, "tlsClusters.0.*namespace"):
+            monitors({"name": "secure"})
+        with self.assertRaisesRegex(CommandFailed, "unknown alert SlowDisk; .*EtcdSlowDisk"):
+            render(
+                "PrometheusRule", monitoring={"rules": {"enabled": True, "disabled": ["SlowDisk"]}}
+            )
