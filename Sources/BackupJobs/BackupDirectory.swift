@@ -255,7 +255,7 @@ extension ClusterDirectory {
     }
 
     /// Where to find what a restore replaced: a snapshot file, a backup made of it since, or a
-    /// member's directory in the trash if no snapshot could be made. Nil when it is gone.
+    /// member's directory in the trash if there is no snapshot yet. Nil when it is gone.
     package func saved(before restore: RestoreRecord) throws(OperatorError) -> ClusterSpec.Restore?
     {
         var place = ClusterSpec.Restore()
@@ -291,7 +291,8 @@ extension ClusterDirectory {
                 // What is damaged is nothing to go back to.
                 let survivor = try? Survivor.read(dataDirectory: place + "/data", on: disk)
             else { continue }
-            let isUnread = stamp?.why.contains(unread) == true
+            let mark = try onDisk { () throws(DiskError) in try disk.status(place + "/damaged") }
+            let isUnread = stamp?.why.contains(unread) == true || mark != nil
             let isBetter = newest.map {
                 $0.isUnread == isUnread ? $0.survivor < survivor : $0.isUnread
             }

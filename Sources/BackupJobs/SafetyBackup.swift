@@ -19,30 +19,38 @@ struct SafetyBackup: Hashable, Codable {
 }
 
 extension ClusterDirectory {
-    /// Moves the snapshot that a restore salvaged to `backup/safety`. Does nothing if there is no
-    /// such snapshot, or it has been moved already.
+    var safetyFolder: String { backups.path + "/safety" }
+
+    /// Moves the snapshot that a restore salvaged to `backup/safety`, or notes there that it has
+    /// yet to be made. Does nothing if there is no such snapshot, or it has been moved already.
     package func keepSafetyBackup(of record: ClusterRecord) throws(OperatorError) {
         guard let recovery = record.recovery, let restore = recovery.restore,
-            let source = recovery.source, let salvaged = recovery.salvaged
+            let source = recovery.source
         else { return }
-        let folder = backups.path + "/safety"
-        let from = "\(path)/\(salvaged.snapshot)"
+        let facts = SafetyBackup(
+            restore: restore.id,
+            incarnation: record.incarnation - 1,
+            clusterID: recovery.clusterID ?? "",
+            time: recovery.at,
+            member: source.survivor,
+            hasHash: recovery.salvaged?.hasHash
+        )
         do throws(DiskError) {
-            guard try disk.status(from) != nil else { return }
-            try disk.createDirectory(folder)
-            let facts = SafetyBackup(
-                restore: restore.id,
-                incarnation: record.incarnation - 1,
-                clusterID: recovery.clusterID ?? "",
-                time: recovery.at,
-                member: source.survivor,
-                hasHash: salvaged.hasHash
-            )
-            try disk.replace("\(folder)/\(restore.id).json", with: StateFile.encode(facts))
-            try disk.rename(from, to: "\(folder)/\(restore.id).db")
-            try disk.syncDirectory(folder)
+            if let salvaged = recovery.salvaged {
+                let snapshot = "\(path)/\(salvaged.snapshot)"
+                if try disk.status(snapshot) != nil { try keep(snapshot, as: facts) }
+            } else if let deferred = recovery.deferred {
+                try savePending(PendingSafetyBackup(facts: facts, sources: deferred))
+            }
         } catch {
             throw OperatorError(state: error)
         }
+    }
+
+    func keep(_ snapshot: String, as facts: SafetyBackup) throws(DiskError) {
+        try disk.createDirectory(safetyFolder)
+        try disk.replace("\(safetyFolder)/\(facts.restore).json", with: StateFile.encode(facts))
+        try disk.rename(snapshot, to: backups.safetyPath(of: facts.restore))
+        try disk.syncDirectory(safetyFolder)
     }
 }

@@ -82,6 +82,7 @@ package actor ClusterWorker {
         observer = ClusterObserver(
             runtime: executor.runtime,
             volumes: executor.volumes,
+            replacedData: executor.volumes.replacedData,
             members: executor.members,
             backups: backups,
             fleet: fleet,

@@ -60,7 +60,7 @@ extension OperatorChecker {
 
     func removes(_ path: String) {
         guard path.hasSuffix(".wal"), path.hasPrefix(world.root), !path.contains("/recovery/"),
-            !isOfSeed(path), !isSpent(path)
+            !path.contains("/saving/"), !isOfSeed(path), !isSpent(path)
         else { return }
         report(Self.deletion, "\(path) was deleted")
     }

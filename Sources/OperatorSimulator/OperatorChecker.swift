@@ -440,6 +440,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     /// What an ordered restore keeps of the members that it ends.
     private func savedStore(_ record: ClusterRecord) -> [String: String] {
+        if let name = record.recovery?.deferred?.members.first, let member = record.member(name) {
+            // Its directory goes to the trash, and `checkSafetyBackups` sees that it is saved.
+            return world.log(of: member)?.story.store ?? [:]
+        }
         guard let salvaged = record.recovery?.salvaged,
             let bytes = try? world.disk.read("\(world.root)/\(salvaged.snapshot)")
         else { return [:] }

@@ -121,7 +121,7 @@ extension OperatorMistake {
         case .repeatsRestore:
             guard case .read(let record) = seen.record, record.recovery == nil,
                 record.desired == .up, !seen.serving.isEmpty, let last = record.restores?.last,
-                last.isDone,
+                last.isDone, seen.unsavedData == nil,
                 let wanted = seen.spec.restore, wanted.id == last.id
             else { break }
             var again = PreparedRestore(wanted, tried: seen.now.wall)

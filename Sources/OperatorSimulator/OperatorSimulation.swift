@@ -131,6 +131,10 @@ package final class OperatorSimulation {
         if let restore = mischief.restore, !record.hasRestored(restore.id) {
             return "restore \(restore.id) has not completed"
         }
+        let safety = (try? world.disk.list(world.root + "/backup/safety")) ?? []
+        if safety.contains(where: { $0.hasSuffix(".pending") }) {
+            return "the data that a restore replaced is not saved"
+        }
         guard record.rollout == nil,
             world.processes.allSatisfy({ mischief.settings.isIn($0.flags) }),
             record.members.allSatisfy(mischief.settings.isHome)

@@ -36,6 +36,7 @@ package struct Planner {
         { $0.restartUnresponsiveMembers(&$1) },
         { $0.awaitCorruptionVerdict($1) },
         { cluster, _ in cluster.purgeTrash() },
+        { cluster, _ in cluster.saveReplacedData() },
         { cluster, _ in cluster.moveLeaderOffDrainingNode() },
         { cluster, _ in cluster.replaceWeakLeader() },
         { $0.advanceLearner(&$1) },

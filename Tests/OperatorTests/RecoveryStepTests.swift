@@ -232,6 +232,76 @@ import Testing
         #expect(saved?.file?.hasSuffix("-orders-0") == true)
     }
 
+    /// A restore that may defer its salvage, up to the selection of the survivor.
+    private func deferredRestore() async throws -> Desk {
+        let desk = try Desk()
+        var wanted = ClusterSpec.Restore()
+        wanted.id = "a"
+        desk.record?.recovery?.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
+        desk.record?.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 4)
+        try await desk.run(chooseNewest)
+        return desk
+    }
+
+    private func savedData(_ desk: Desk) throws -> String {
+        let restore = RestoreRecord(id: "a", begun: Timestamp(seconds: 0), source: "", revision: 0)
+        return try desk.directory.saved(before: restore)?.file ?? ""
+    }
+
+    @Test func `rule 8: a deferred safety backup is made from the trash, once`() async throws {
+        let desk = try await deferredRestore()
+        #expect(desk.recovery?.phase == .building)
+        #expect(desk.recovery?.deferred?.members == ["orders-1", "orders-0"])
+        for step in [Step.buildSeed, .retireOld] { try await desk.run(step) }
+        #expect(desk.recovery == nil && desk.known.lastDataLoss == nil)
+        #expect(desk.names("backup/safety") == ["a.pending"])
+        #expect(try savedData(desk).hasSuffix("-orders-1"))
+        let marker = "\(desk.directory.path)/backup/safety/a.pending"
+        let pending = try desk.disk.read(marker)
+
+        let outcome = try await desk.run(.saveReplacedData(restore: "a"))
+        let source = "the data of orders-1 in the trash"
+        #expect(outcome == .changed(from: source, to: "a snapshot at revision 5"))
+        #expect(try savedData(desk).hasSuffix("/backup/safety/a.db"))
+        #expect(desk.names("saving") == nil && desk.names("members/trash")?.count == 2)
+
+        // As after a crash before the last line.
+        try desk.disk.replace(marker, with: pending)
+        let repeated = try await desk.run(.saveReplacedData(restore: "a"))
+        #expect(repeated == .unchanged)
+        #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
+    }
+
+    @Test func `a deferred safety backup passes over deleted data`() async throws {
+        let desk = try await deferredRestore()
+        for step in [Step.buildSeed, .retireOld] { try await desk.run(step) }
+        try desk.disk.removeAll(try savedData(desk))
+        let outcome = try await desk.run(.saveReplacedData(restore: "a"))
+        let source = "the data of orders-0 in the trash"
+        #expect(outcome == .changed(from: source, to: "a snapshot at revision 5"))
+    }
+
+    @Test func `rule 8: after a skipped safety backup, an undo uses another member's data`()
+        async throws
+    {
+        let desk = try await deferredRestore()
+        for step in [Step.buildSeed, .retireOld] { try await desk.run(step) }
+        desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
+        let error = await desk.fails(.saveReplacedData(restore: "a"))
+        #expect(error.contains("it was killed"))
+        #expect(desk.names("saving") == nil && desk.names("backup/safety") == ["a.pending"])
+        try await desk.run(.skipReplacedData(restore: "a"))
+        #expect(desk.names("backup/safety") == [])
+        #expect(try savedData(desk).hasSuffix("-orders-0"))
+    }
+
+    @Test func `a restore that abandons its survivor saves the next one first`() async throws {
+        let desk = try await deferredRestore()
+        try await desk.run(.abandonSurvivor(damage: nil))
+        try await desk.run(.chooseSurvivor(member: "orders-0"))
+        #expect(desk.recovery?.phase == .salvaging && desk.recovery?.deferred == nil)
+    }
+
     @Test func `an old member on a disk that takes nothing does not keep the new cluster down`()
         async throws
     {

@@ -238,10 +238,10 @@ extension Step {
         if case .start(_, .existing) = self { true } else { false }
     }
 
-    /// Reads or rewrites a whole database, during which the member may not respond.
+    /// Reads or rewrites a whole database, during which a member may not respond.
     fileprivate var runsInBackground: Bool {
         switch self {
-        case .defragment, .compact, .compareHashes: true
+        case .defragment, .compact, .compareHashes, .saveReplacedData: true
         default: false
         }
     }

@@ -44,6 +44,7 @@ extension Executor {
             record = next
             return
         }
+        if volumes.replacedData != nil { recovery.deferred = DeferredSalvage(for: prepared, seen) }
         let voters = ClusterView(record, seen).presumedVoters.map(\.name)
         try await changeMembers(&record) { record in
             record.restores = (record.restores ?? []) + [entry]
@@ -54,8 +55,8 @@ extension Executor {
     func cancelRecovery(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
         let busy = Outcome.notYet("a recovery process has not exited yet")
         guard try await clearSeed(record) else { return busy }
-        // If this step is interrupted, the recovery may go on, and must not count on its snapshot.
-        if record.recovery?.salvaged != nil {
+        // If this step is interrupted, the recovery may go on, and must not count on its survivor.
+        if record.recovery?.salvaged != nil || record.recovery?.deferred != nil {
             try await changeMembers(&record) { $0.abandonSurvivor() }
         }
         guard try await volumes.clearRecoveryWork() else { return busy }
@@ -90,7 +91,10 @@ extension Executor {
         guard let end = seen.member(name)?.walEnd else {
             return .notYet("\(name)'s WAL has not been read yet")
         }
-        try await changeMembers(&record) { $0.chooseSurvivor(name, walEnd: end, nonce: newUID()) }
+        try await changeMembers(&record) { record in
+            record.chooseSurvivor(name, walEnd: end, nonce: newUID())
+            record.deferSalvageIfPossible(seen)
+        }
         let cause = record.member(name)?.departure?.cause
         let isSuspect = cause == .dataDiffers || cause == .removed
         let warning = isSuspect ? "; its data is suspect, but no other member survived" : ""
@@ -152,6 +156,12 @@ extension Executor {
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
         guard let name = record.recovery?.source?.survivor else { return .unchanged }
+        // Without a source, a cancellation would not find a half-built seed.
+        if record.recovery?.deferred != nil {
+            guard try await clearSeed(record) else {
+                return .notYet("a recovery process has not exited yet")
+            }
+        }
         if let damage { try await volumes.markDamaged(name, because: damage) }
         try await changeMembers(&record) { $0.abandonSurvivor() }
         let state = seen.member(name)?.directory ?? .gone

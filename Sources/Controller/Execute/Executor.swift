@@ -202,6 +202,8 @@ package struct Executor: Sendable {
         case .buildSeed: return try await buildSeed(&record, seen)
         case .dropRestore: return try await dropRestore(&record)
         case .retireOld: return try await retireOld(&record)
+        case .saveReplacedData(let id): return try await saveData(replacedBy: id, record)
+        case .skipReplacedData(let id): return try await skipData(replacedBy: id)
         }
         return .done
     }

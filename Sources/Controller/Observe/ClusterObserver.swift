@@ -21,6 +21,7 @@ final class ClusterObserver {
 
     private let runtime: any Runtime
     private let volumes: any VolumeReader
+    private let replacedData: (any ReplacedData)?
     private let members: any Members
     private let backups: (any BackupReader)?
     private let fleet: Fleet
@@ -32,6 +33,7 @@ final class ClusterObserver {
     init(
         runtime: any Runtime,
         volumes: any VolumeReader,
+        replacedData: (any ReplacedData)?,
         members: any Members,
         backups: (any BackupReader)?,
         fleet: Fleet,
@@ -40,6 +42,7 @@ final class ClusterObserver {
     ) {
         self.runtime = runtime
         self.volumes = volumes
+        self.replacedData = replacedData
         self.members = members
         self.backups = backups
         self.fleet = fleet
@@ -79,6 +82,7 @@ final class ClusterObserver {
         seen.space = space.own
         seen.disks = space.others
         seen.expiredTrash = await volumes.expiredTrash(of: record)
+        seen.unsavedData = await replacedData?.unsavedData()
         seen.backups = await backups?.observe(seen.spec.backup)
         seen.backupsAbsence = await backups?.absence()
         seen.prepared = await backups?.preparedRestore()

@@ -162,7 +162,11 @@ package protocol Volumes: VolumeReader {
     /// moves it to the trash.
     func retireOldMembers(of record: ClusterRecord) async throws(OperatorError)
 
-    /// Hands the snapshot that a restore salvaged, if any, to the next backup (safety rule 8).
+    /// Nil if the trash cannot be read, so that a restore saves the old data before it builds.
+    var replacedData: (any ReplacedData)? { get }
+
+    /// Hands the snapshot that a restore salvaged, if any, to the next backup, or a deferred
+    /// salvage to `replacedData` (safety rule 8).
     func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError)
 
     /// Deletes what `salvage` made. If a process still uses it, stops that and returns false.
@@ -173,4 +177,8 @@ package protocol Volumes: VolumeReader {
 
     /// Deletes the operator's copies of the snapshot that a finished recovery may have fetched.
     func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError)
+}
+
+extension Volumes {
+    package var replacedData: (any ReplacedData)? { nil }
 }

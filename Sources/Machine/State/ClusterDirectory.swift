@@ -349,7 +349,7 @@ package struct ClusterDirectory: Sendable {
     }
 
     /// Why `members/` cannot be trusted to be the directory it was; nil when it can.
-    func sentinelProblem(_ uid: String) -> String? {
+    package func sentinelProblem(_ uid: String) -> String? {
         let file = path + "/members/.sentinel"
         do throws(DiskError) {
             let text = String(decoding: try disk.read(file, maxSize: 256), as: UTF8.self)

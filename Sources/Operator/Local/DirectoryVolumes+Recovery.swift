@@ -17,7 +17,8 @@ extension DirectoryVolumes {
         try clear(directory.member(member).path)
     }
 
-    private func clear(_ path: String) throws(OperatorError) -> Bool {
+    /// Deletes a directory. If a process still uses it, stops that and returns false.
+    func clear(_ path: String) throws(OperatorError) -> Bool {
         let used = processes.users(below: path)
         for data in used { _ = try processes.stop(data, patience: .seconds(3)) }
         guard used.isEmpty else { return false }
@@ -26,10 +27,13 @@ extension DirectoryVolumes {
     }
 
     package func checkSpaceToSalvage(_ member: String) async throws(OperatorError) {
-        let data = directory.member(member).data
+        // The copy, the snapshot and the seed may each be as large as the survivor's data.
+        try checkSpace(forCopies: 3, of: directory.member(member).data)
+    }
+
+    func checkSpace(forCopies count: Int64, of data: String) throws(OperatorError) {
         do throws(DiskError) {
-            // The copy, the snapshot and the seed may each be as large as the survivor's data.
-            let needed = Quantity(bytes: 3 * (try directory.disk.size(of: data)))
+            let needed = Quantity(bytes: count * (try directory.disk.size(of: data)))
             let free = Quantity(bytes: try directory.disk.freeSpace(directory.path))
             guard free.bytes - DiskSpace.reserve.bytes < needed.bytes else { return }
             throw DiskError(
@@ -48,23 +52,34 @@ extension DirectoryVolumes {
         _ member: String,
         etcd: String?
     ) async throws(OperatorError) -> Recovery.Salvaged {
-        let work = "\(workDirectory)/\(clocks.wallNow().fileName)"
+        let data = directory.member(member).data
+        var salvaged = try await salvage(data, of: member, etcd: etcd, in: workDirectory)
+        // Relative, because the state directory may be moved before the snapshot is used.
+        salvaged.snapshot = String(salvaged.snapshot.dropFirst(directory.path.count + 1))
+        return salvaged
+    }
+
+    /// Takes a snapshot of a copy of a data directory. Both are made below `parent`.
+    func salvage(
+        _ data: String,
+        of member: String,
+        etcd: String?,
+        in parent: String
+    ) async throws(OperatorError) -> Recovery.Salvaged {
+        let work = "\(parent)/\(clocks.wallNow().fileName)"
         let copy = SurvivorCopy(folder: work, data: work + "/data", name: member, etcd: etcd)
         do throws(OperatorError) {
             do throws(DiskError) {
-                try await directory.disk.copy(directory.member(member).data, to: copy.data)
+                try await directory.disk.copy(data, to: copy.data)
             } catch {
                 // An unreadable file of the survivor counts as a failed attempt.
                 guard error.kind == .ioFailure else { throw OperatorError(state: error) }
                 throw OperatorError(.process, error.description)
             }
-            var salvaged = try await tools.salvage(copy)
-            // Relative, because the state directory may be moved before the snapshot is used.
-            salvaged.snapshot = String(salvaged.snapshot.dropFirst(directory.path.count + 1))
-            return salvaged
+            return try await tools.salvage(copy)
         } catch {
             // Free the space now. The next attempt removes what is left, or reports why it cannot.
-            _ = try? clear(workDirectory)
+            _ = try? clear(parent)
             throw error
         }
     }
@@ -100,7 +115,8 @@ extension DirectoryVolumes {
         let rebuilt =
             recovery.restore.map { retirement(by: $0.id) }
             ?? "was recovered from \(survivor ?? "a surviving member")"
-        let skippedSalvage = recovery.restore != nil && recovery.salvaged == nil
+        let skippedSalvage =
+            recovery.restore != nil && recovery.salvaged == nil && recovery.deferred == nil
         for name in recovery.retiring {
             let note = skippedSalvage && name == survivor ? "\(unread); " : ""
             let stamp = RetiredStamp(

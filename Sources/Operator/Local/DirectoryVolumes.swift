@@ -18,6 +18,8 @@ package final class DirectoryVolumes: Volumes {
     let logger: Logger
     /// When a purge last failed, by path, on the monotonic clock.
     let stuckTrash = Mutex<[String: Duration]>([:])
+    /// The failed attempts to make safety backups from the trash, by restore.
+    let failedSaves = Mutex<[String: UnsavedData]>([:])
 
     package init(
         _ directory: ClusterDirectory,

@@ -14,6 +14,8 @@ package struct Observation: Hashable, Sendable {
     package var leftovers: [String]
     /// Trash that the runtime has kept long enough, oldest first.
     package var expiredTrash: [DiskSpace.Trash] = []
+    /// What a restore moved to the trash and has yet to save.
+    package var unsavedData: UnsavedData?
     /// Processes that use cluster data that belongs to no member, such as trash or a copy, with the
     /// paths.
     package var strays: [String] = []

@@ -31,6 +31,7 @@ extension ClusterRecord {
     package mutating func buildWithoutSurvivor(nonce: String) {
         let first = members[0].name
         chooseSurvivor(first, walEnd: WALEnd(term: 0, index: 0, commit: 0), nonce: nonce)
+        recovery?.deferred = nil
         skipSalvage()
     }
 
@@ -44,6 +45,7 @@ extension ClusterRecord {
         recovery?.phase = .stopping
         recovery?.source = nil
         recovery?.salvaged = nil
+        recovery?.deferred = nil
         recovery?.failedSalvages = nil
         recovery?.lastFailure = nil
     }
@@ -125,7 +127,8 @@ extension Recovery {
     /// - Parameter reportedRevision: The highest revision that a member has reported.
     package func seedSnapshot(reportedRevision: Int64) -> Salvaged? {
         guard let restore else { return salvaged }
-        let known = max(restore.past?.revision ?? 0, salvaged?.revision ?? 0, reportedRevision)
+        let replaced: Int64 = salvaged?.revision ?? deferred?.revision ?? 0
+        let known = max(restore.past?.revision ?? 0, replaced, reportedRevision)
         return Salvaged(
             snapshot: restore.snapshot,
             hasHash: restore.hasHash,

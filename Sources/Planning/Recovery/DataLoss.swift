@@ -16,7 +16,8 @@ extension ClusterRecord {
         let source: String
         let recovered: (revision: Int64, time: Timestamp?)
         if let restore = recovery.restore {
-            let hasNoData = recovery.salvaged == nil && recovery.failedSalvages == nil
+            let hasSurvivor = recovery.salvaged != nil || recovery.deferred != nil
+            let hasNoData = !hasSurvivor && recovery.failedSalvages == nil
             let isTotalLoss = phase == .bootstrapped && hasNoData
             guard RestoreOrigin(id: restore.id) != .requested || isTotalLoss else { return nil }
             source = restore.source

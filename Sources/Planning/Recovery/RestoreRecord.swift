@@ -207,16 +207,20 @@ extension Observation {
         else { return nil }
         return restores.suffix(10).reversed().enumerated().map { place, restore in
             let isRunning = place == 0 && record.recovery?.restore?.id == restore.id
-            let step: Recovery.Phase? = isRunning ? record.recovery?.phase : nil
+            var step: String? = isRunning ? record.recovery?.restoreProgress : nil
+            if step == nil, let unsaved = unsavedData, unsaved.restore == restore.id {
+                let failure: String = unsaved.lastFailure.map { ": \($0.message)" } ?? ""
+                step = "the replaced data is in the trash, and not saved yet\(failure)"
+            }
             return RestoreStatus(restore, isLast: place == 0, step: step)
         }
     }
 }
 
 extension RestoreStatus {
-    fileprivate init(_ restore: RestoreRecord, isLast: Bool, step: Recovery.Phase?) {
+    fileprivate init(_ restore: RestoreRecord, isLast: Bool, step: String?) {
         let isOver = restore.isDone && !(isLast && restore.awaitsService)
-        let progress: String = step.map { "; \($0.restoreProgress)" } ?? ""
+        let progress: String = step.map { "; \($0)" } ?? ""
         self.init(
             id: restore.id,
             phase: isOver ? .done : .restoring,
@@ -229,13 +233,14 @@ extension RestoreStatus {
     }
 }
 
-extension Recovery.Phase {
+extension Recovery {
     fileprivate var restoreProgress: String {
-        switch self {
-        case .stopping: "step 1 of 4: stopping the members"
-        case .salvaging: "step 2 of 4: saving the current data"
-        case .building: "step 3 of 4: building the first member"
-        case .retiring: "step 4 of 4: retiring the old members"
+        let total = deferred == nil ? 4 : 3
+        switch phase {
+        case .stopping: return "step 1 of \(total): stopping the members"
+        case .salvaging: return "step 2 of \(total): saving the current data"
+        case .building: return "step \(total - 1) of \(total): building the first member"
+        case .retiring: return "step \(total) of \(total): retiring the old members"
         }
     }
 }

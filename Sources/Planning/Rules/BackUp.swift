@@ -10,8 +10,12 @@ extension ClusterView {
             }
         }
         if endsService || seen.backupsAbsence != nil { return [] }
+        // The first backup after a restore uploads the safety backup, so it waits for that.
+        let isSaving =
+            seen.runningStep?.savesReplacedData == true || steps.contains { $0.savesReplacedData }
+        let backup: BackupOrder? = isSaving ? nil : dueBackup
         return [
-            dueBackup.map(BackgroundJob.take) ?? (isStoreCheckDue ? .checkStore : nil),
+            backup.map(BackgroundJob.take) ?? (isStoreCheckDue ? .checkStore : nil),
             isDeltaLogDue ? .writeDeltaLog : nil,
             restoreToFetch.map(BackgroundJob.fetch),
             isDrillDue ? .drill : nil,

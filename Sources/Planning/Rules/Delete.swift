@@ -42,6 +42,11 @@ extension ClusterView {
             return .act(.setDesiredState(record.desiredBefore ?? .up), because: why)
         }
         let why = "the cluster is being deleted"
-        return stopAll(because: why, .deleting) ?? .act(.discard, because: why, .deleting)
+        if let stop = stopAll(because: why, .deleting) { return stop }
+        // That step writes to the cluster's directory, and would create it again.
+        if let step = seen.runningStep, step.savesReplacedData {
+            return .wait(for: step.end, because: why, .deleting)
+        }
+        return .act(.discard, because: why, .deleting)
     }
 }

@@ -11,7 +11,7 @@ package func needsWALEnds(_ seen: Observation) -> Bool {
 
 extension ClusterView {
     /// Failed attempts after which a recovery turns to its next best source.
-    private static let maxAttempts = 5
+    static let maxAttempts = 5
     /// The same where that source may hold fewer writes: half an hour of retries.
     private static let maxSalvageAttempts = 60
 
@@ -108,6 +108,12 @@ extension ClusterView {
             survivor.record.slot.domain != nil, survivor.directory == .gone
         {
             let why = "the snapshot was lost with the volume of \(survivor.name)"
+            return .act(.abandonSurvivor(damage: nil), because: why)
+        }
+        if recovery.deferred != nil, let survivor = member(recovery.source?.survivor ?? ""),
+            survivor.observed.hasLostData
+        {
+            let why = "the data of \(survivor.name) was lost before it was saved"
             return .act(.abandonSurvivor(damage: nil), because: why)
         }
         // Clients are waiting. The backed-up changes stay in the store, and can be restored later.

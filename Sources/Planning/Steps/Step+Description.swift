@@ -56,6 +56,8 @@ extension Step: CustomStringConvertible {
         case .salvage: "snapshot the surviving member's data"
         case .buildSeed: "create the first member of the new cluster"
         case .retireOld: "retire the old members' directories"
+        case .saveReplacedData(let id): "snapshot the data that restore \(id) replaced"
+        case .skipReplacedData(let id): "leave restore \(id) without a safety backup"
         case .disarm(let alarms):
             "disarm "
                 + alarms.map { "alarm \($0.kind.rawValue) on member \($0.memberID)" }

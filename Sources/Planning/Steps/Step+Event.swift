@@ -43,9 +43,9 @@ extension Step {
         case .beginRecovery: .recoveryBegun
         case .cancelRecovery: .recoveryCancelled
         case .chooseSurvivor: .survivorChosen
-        case .salvage: .salvaged
+        case .salvage, .saveReplacedData: .salvaged
         case .abandonSurvivor: .survivorAbandoned
-        case .skipSalvage: .salvageSkipped
+        case .skipSalvage, .skipReplacedData: .salvageSkipped
         case .dropRestore: .restoreDropped
         case .buildSeed: .seedBuilt
         case .retireOld: .recovered

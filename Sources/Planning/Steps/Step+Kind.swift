@@ -45,9 +45,9 @@ extension Step {
         case .beginRecovery: "BeginRecovery"
         case .cancelRecovery: "CancelRecovery"
         case .chooseSurvivor: "SelectSurvivor"
-        case .salvage: "SnapshotSurvivor"
+        case .salvage, .saveReplacedData: "SnapshotSurvivor"
         case .abandonSurvivor: "AbandonSurvivor"
-        case .skipSalvage: "SkipSafetyBackup"
+        case .skipSalvage, .skipReplacedData: "SkipSafetyBackup"
         case .dropRestore: "DropRestore"
         case .buildSeed: "CreateSeedMember"
         case .retireOld: "RetireOldMembers"
@@ -71,8 +71,8 @@ extension Step {
         case .allocate, .adopt, .rebuildRecord, .begin, .markBootstrapped, .setDesiredState,
             .discard, .purge, .allocateMember, .compareHashes, .compact, .disarm, .beginRollout,
             .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery, .salvage,
-            .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld,
-            .enableAuthentication, .updateRootUsers, .disableAuthentication:
+            .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld, .saveReplacedData,
+            .skipReplacedData, .enableAuthentication, .updateRootUsers, .disableAuthentication:
             nil
         }
     }

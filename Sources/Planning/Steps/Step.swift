@@ -102,6 +102,10 @@ package enum Step: Hashable, Sendable {
     case buildSeed
     /// Mark the old members' directories as retired, and move them to the trash.
     case retireOld
+    /// Make the safety backup of a finished restore from the trash.
+    case saveReplacedData(restore: String)
+    /// Leave a finished restore without a safety backup.
+    case skipReplacedData(restore: String)
 
     /// It is complete only when a process has exited.
     var endsProcess: Bool {
@@ -126,7 +130,8 @@ package enum Step: Hashable, Sendable {
             .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
             .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery,
             .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed,
-            .retireOld, .enableAuthentication, .updateRootUsers, .disableAuthentication:
+            .retireOld, .saveReplacedData, .skipReplacedData, .enableAuthentication,
+            .updateRootUsers, .disableAuthentication:
             false
         }
     }

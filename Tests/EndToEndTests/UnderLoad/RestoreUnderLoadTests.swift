@@ -72,8 +72,8 @@ extension EndToEndTests {
                     try await loaded.replaceOperator()
                 }
                 let steps = [
-                    "BeginRestore", "StopMembers", "SelectSurvivor", "SnapshotSurvivor",
-                    "CreateSeedMember", "RetireOldMembers",
+                    "BeginRestore", "StopMembers", "SelectSurvivor", "CreateSeedMember",
+                    "RetireOldMembers",
                 ]
                 for step in steps {
                     try await eventually("the step `\(step)`", within: .seconds(30)) {

@@ -1,0 +1,74 @@
+/// A restore's decision to make its safety backup from the trash, once the new cluster serves.
+///
+/// The snapshot would also have told the old cluster's last revision, which the new one must skip
+/// (safety rule 28). A member's last reported position takes its place.
+package struct DeferredSalvage: Hashable, Sendable, Codable {
+    /// What a serving member reported when the restore began.
+    package var revision: Int64
+    package var appliedIndex: UInt64
+    /// The members to make the snapshot from, best first. Empty until the survivor is selected.
+    package var members: [String] = []
+    /// The survivor's configuration, whose binary can read the data of all of them.
+    package var launch: LaunchRecord?
+
+    /// An entry adds at most one revision, so `Recovery.leap` covers this many later entries.
+    fileprivate static let maxLaterEntries: UInt64 = 500_000_000
+
+    package init(revision: Int64, appliedIndex: UInt64) {
+        self.revision = revision
+        self.appliedIndex = appliedIndex
+    }
+
+    /// Nil if the old data must be read first: its revision is unknown without a quorum, and an
+    /// automatic restore compares it with the backup's.
+    package init?(for restore: PreparedRestore, _ seen: Observation) {
+        guard RestoreOrigin(id: restore.id) == .requested, VoterSet(seen).hasQuorum,
+            let probe = seen.serving.first?.probe, let revision = probe.revision,
+            let index = probe.appliedIndex
+        else { return nil }
+        self.init(revision: revision, appliedIndex: index)
+    }
+}
+
+extension ClusterRecord {
+    /// Moves on from a survivor that was just selected to `building`, if the salvage can wait.
+    package mutating func deferSalvageIfPossible(_ seen: Observation) {
+        guard var deferred = recovery?.deferred, let source = recovery?.source,
+            let survivor = member(source.survivor)
+        else { return }
+        let later = source.lastIndex - min(source.lastIndex, deferred.appliedIndex)
+        guard later <= DeferredSalvage.maxLaterEntries else {
+            recovery?.deferred = nil
+            return
+        }
+        var others: [(term: UInt64, index: UInt64, name: String)] = []
+        for other in members where other.name != survivor.name && other.departure == nil {
+            guard other.launch?.program == survivor.launch?.program,
+                let observed = seen.member(other.name), observed.directory == .intact,
+                let end = observed.walEnd
+            else { continue }
+            others.append((end.term, end.index, other.name))
+        }
+        others.sort { $0 > $1 }
+        deferred.members = [survivor.name] + others.map { $0.name }
+        deferred.launch = survivor.launch
+        recovery?.deferred = deferred
+        recovery?.phase = .building
+    }
+}
+
+/// A finished restore whose safety backup has yet to be made from the trash.
+package struct UnsavedData: Hashable, Sendable {
+    /// The restore's ID.
+    package var restore: String
+    /// How many of this operator's attempts failed for a reason that may lie in the data.
+    package var failures = 0
+    /// `isDamage` if none of the old members has usable data left.
+    package var lastFailure: Recovery.Failure?
+    /// When the last attempt failed, on the monotonic clock.
+    package var failedAt: Duration?
+
+    package init(restore: String) {
+        self.restore = restore
+    }
+}

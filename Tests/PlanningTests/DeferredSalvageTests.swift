@@ -1,0 +1,105 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// A restore that saves the old data from the trash (safety rules 7, 8 and 28).
+@Suite struct DeferredSalvageTests {
+    private let save = Step.saveReplacedData(restore: "back")
+    private let skip = Step.skipReplacedData(restore: "back")
+
+    private func wanted(_ id: String = "back") -> ClusterSpec.Restore {
+        var restore = ClusterSpec.Restore()
+        restore.id = id
+        return restore
+    }
+
+    private func prepared(_ id: String = "back") -> PreparedRestore {
+        PreparedRestore(wanted(id), tried: Orders.now.wall)
+    }
+
+    /// A stopped cluster whose survivor, `orders-1`, has just been selected.
+    private func selected(lastIndex: UInt64) -> Observation {
+        var seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
+            .withWALs([0: (2, 7), 1: (2, lastIndex), 2: (2, 8)])
+        seen.spec.restore = wanted()
+        var record = seen.known
+        record.recovery = Recovery(why: "restoring", at: Orders.now.wall)
+        record.recovery?.restore = prepared()
+        record.recovery?.deferred = DeferredSalvage(revision: 3_000_000_000, appliedIndex: 6)
+        let end = WALEnd(term: 2, index: lastIndex, commit: 1)
+        record.chooseSurvivor("orders-1", walEnd: end, nonce: "n")
+        record.deferSalvageIfPossible(seen)
+        seen.record = .read(record)
+        return seen
+    }
+
+    private func unsaved() -> Observation {
+        var seen = Orders.healthy()
+        seen.unsavedData = UnsavedData(restore: "back")
+        return seen
+    }
+
+    @Test func `only a requested restore of a cluster with quorum defers its salvage`() {
+        var seen = Orders.healthy().with(0) { $0.probe.appliedIndex = 9 }
+        let expected = DeferredSalvage(revision: 5, appliedIndex: 9)
+        #expect(DeferredSalvage(for: prepared(), seen) == expected)
+        #expect(DeferredSalvage(for: prepared("data-loss-1"), seen) == nil)
+        seen = seen.lost(1).lost(2)
+        #expect(DeferredSalvage(for: prepared(), seen) == nil)
+    }
+
+    @Test func `rule 28: the new revision skips the one reported when the restore began`() throws {
+        let seen = selected(lastIndex: 9)
+        #expect(plan(seen).steps == [.buildSeed])
+        let recovery = try #require(seen.known.recovery)
+        #expect(recovery.deferred?.members == ["orders-1", "orders-2", "orders-0"])
+        let bump: Int64? = recovery.seedSnapshot(reportedRevision: 0)?.bump
+        #expect(bump == 4_000_000_000)
+    }
+
+    @Test func `rule 28: a WAL that has grown too far since is salvaged first`() {
+        #expect(plan(selected(lastIndex: 600_000_000)).steps == [.salvage])
+    }
+
+    @Test func `a survivor that loses its unsaved data is abandoned`() {
+        let seen = selected(lastIndex: 9).with(1) { $0.directory = .gone }
+        #expect(plan(seen).steps == [.abandonSurvivor(damage: nil)])
+    }
+
+    @Test func `the data is saved once the cluster serves, and before its first backup`() {
+        var seen = unsaved()
+        seen.backups = BackupObservation(store: "/backups")
+        seen.backups?.hasUnsaved = true
+        seen.backups?.looked = Orders.now.wall
+        #expect(plan(seen).steps == [save] && plan(seen).jobs.isEmpty)
+        seen.runningStep = save
+        #expect(plan(seen).steps.isEmpty && plan(seen).jobs.isEmpty)
+        seen.runningStep = nil
+        seen.unsavedData = nil
+        #expect(plan(seen).jobs == [.take(BackupOrder("the cluster has no backup yet"))])
+        #expect(!plan(unsaved().ended(1).ended(2)).steps.contains(save))
+    }
+
+    @Test func `a failed save pauses for a minute, and is skipped after five attempts`() {
+        var seen = unsaved()
+        seen.unsavedData?.failures = 4
+        seen.unsavedData?.lastFailure = Recovery.Failure(message: "killed", isDamage: false)
+        seen.unsavedData?.failedAt = Orders.now.monotonic - .seconds(59)
+        #expect(!plan(seen).steps.contains(save))
+        seen.unsavedData?.failedAt = Orders.now.monotonic - .seconds(60)
+        #expect(plan(seen).steps == [save])
+        seen.unsavedData?.failures = 5
+        #expect(plan(seen).steps == [skip])
+        seen.unsavedData?.failures = 0
+        seen.unsavedData?.lastFailure?.isDamage = true
+        #expect(plan(seen).steps == [skip])
+    }
+
+    @Test func `a deletion waits for a running save`() {
+        let stopped = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        var seen = stopped.with { $0.want(.deleted) }.undeclared
+        #expect(plan(seen).steps == [.discard])
+        seen.runningStep = save
+        #expect(plan(seen).steps.isEmpty && plan(seen).waitingFor == save.end)
+    }
+}
