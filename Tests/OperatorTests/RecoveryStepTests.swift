@@ -295,6 +295,22 @@ import Testing
         #expect(try savedData(desk).hasSuffix("-orders-0"))
     }
 
+    @Test func `a deferred safety backup is made from a disk that rejects the lock`()
+        async throws
+    {
+        let desk = try await deferredRestore()
+        let (path, disk) = (desk.directory.member("orders-1").path, "/ssd/orders-1")
+        try desk.disk.createDirectory("/ssd")
+        try desk.disk.rename(path, to: disk)
+        try desk.disk.link(path, to: disk)
+        for step in [Step.buildSeed, .retireOld] { try await desk.run(step) }
+        // A directory cannot be opened as a lock file.
+        try desk.disk.removeAll(disk + "/data/member/lock")
+        try desk.disk.createDirectory(disk + "/data/member/lock")
+        try await desk.run(.saveReplacedData(restore: "a"))
+        #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
+    }
+
     @Test func `a restore that abandons its survivor saves the next one first`() async throws {
         let desk = try await deferredRestore()
         try await desk.run(.abandonSurvivor(damage: nil))

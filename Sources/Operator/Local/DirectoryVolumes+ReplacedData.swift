@@ -85,8 +85,7 @@ extension DirectoryVolumes: ReplacedData {
             guard let place = try usableTrash(of: member) else { continue }
             let data = place + "/data"
             try clearSavingDirectory()
-            // The claim is not held, because an undo may need it.
-            try DataClaim(data: data, on: directory.disk).release()
+            try checkUnused(trash: place)
             try checkSpace(forCopies: 2, of: data)
             let snapshot: Recovery.Salvaged
             do throws(OperatorError) {
@@ -131,10 +130,27 @@ extension DirectoryVolumes: ReplacedData {
         return isUsable ? place : nil
     }
 
+    /// The claim is not held, because an undo may need it.
+    private func checkUnused(trash place: String) throws(OperatorError) {
+        do throws(OperatorError) {
+            try DataClaim(data: place + "/data", on: directory.disk).release()
+        } catch {
+            guard error.code != .foreign, isOnOwnDisk(place) else { throw error }
+        }
+    }
+
     private func markUnreadable(_ place: String, because reason: String) throws(OperatorError) {
         let text = "cannot snapshot its data: \(reason)\n"
-        try onDisk { () throws(DiskError) in
+        do throws(DiskError) {
             try directory.disk.replace(place + "/damaged", with: Array(text.utf8))
+        } catch {
+            guard isOnOwnDisk(place) else { throw OperatorError(state: error) }
         }
+    }
+
+    /// Such a disk may have become read-only, which must not prevent the safety backup.
+    private func isOnOwnDisk(_ place: String) -> Bool {
+        let target: String? = try? directory.disk.target(of: place)
+        return target != nil
     }
 }
