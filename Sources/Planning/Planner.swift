@@ -112,7 +112,8 @@ extension ClusterView {
     /// Only starts and recovery run beside a long step: its member may not respond meanwhile.
     fileprivate func awaitLongStep() -> [Proposal] {
         guard let step = seen.runningStep else { return [] }
-        return [.wait(for: step.end, because: "a long-running step is in progress", .running)]
+        let phase: Plan.Phase = step.savesReplacedData ? savePhase : .running
+        return [.wait(for: step.end, because: "a long-running step is in progress", phase)]
     }
 
     fileprivate func completed(_ chosen: Plan, _ findings: Findings) -> Plan {

@@ -80,6 +80,15 @@ import Testing
         #expect(!plan(unsaved().ended(1).ended(2)).steps.contains(save))
     }
 
+    @Test func `a cluster that lacks members is not Running during the save`() {
+        var seen = unsaved()
+        #expect(plan(seen).phase == .running)
+        seen.spec.replicas = 5
+        #expect(plan(seen).steps == [save] && plan(seen).phase != .running)
+        seen.runningStep = save
+        #expect(plan(seen).phase != .running)
+    }
+
     @Test func `a failed save pauses for a minute, and is skipped after five attempts`() {
         var seen = unsaved()
         seen.unsavedData?.failures = 4

@@ -1,3 +1,5 @@
+import ClusterAPI
+
 extension ClusterView {
     private static let saveRetryDelay = Duration.seconds(60)
 
@@ -16,11 +18,14 @@ extension ClusterView {
             failure.isDamage || unsaved.failures >= Self.maxAttempts
         {
             let why = "\(failure.message); the old directories stay in the trash"
-            return [.act(.skipReplacedData(restore: unsaved.restore), because: why, .running)]
+            return [.act(.skipReplacedData(restore: unsaved.restore), because: why, savePhase)]
         }
         let why = "restore \(unsaved.restore) has no safety backup yet"
-        return [.act(.saveReplacedData(restore: unsaved.restore), because: why, .running)]
+        return [.act(.saveReplacedData(restore: unsaved.restore), because: why, savePhase)]
     }
+
+    /// The other members are added after the save, so the cluster is not `Running` yet.
+    var savePhase: Plan.Phase { members.count < spec.replicas ? .recovering : .running }
 }
 
 extension Step {

@@ -399,7 +399,7 @@ struct Restore: AsyncParsableCommand {
             }
             lines.append(layout.pair("Restorable", found.contents.reach(of: backup.lineage)))
             if backup.incarnation == status?.incarnation, let now = status?.revision {
-                let what = "all later writes (saved first); the current revision is \(now)"
+                let what = "all later writes (kept for --undo); the current revision is \(now)"
                 lines.append(layout.pair("Reverts", what))
             }
             let size = backup.object.size + (found.target?.deltas.reduce(0) { $0 + $1.size } ?? 0)
@@ -413,7 +413,7 @@ struct Restore: AsyncParsableCommand {
         }
         var steps = [
             "fetch and verify the backup while the cluster keeps serving",
-            "stop all members and save their current data",
+            "stop all members and keep their current data for --undo",
             "start one member from the backup, with a new cluster ID",
             "add the other members, one at a time",
         ]
