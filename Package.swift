@@ -71,7 +71,10 @@ let package = Package(
         .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
 
         // Level 1: bytes, frames, decisions.
-        .target(name: "Storage", dependencies: ["Raft", "Checksum", "ProtobufWire", "Hex"]),
+        .target(
+            name: "Storage",
+            dependencies: ["Raft", "Checksum", "ProtobufWire", "Hex", "CLinux"]
+        ),
         .systemLibrary(
             name: "CNGHTTP2",
             pkgConfig: "libnghttp2",

@@ -202,8 +202,14 @@ struct Restore {
         try inBackend { () throws(BackendError) in try backend.suspendSyncs() }
         let progress = ProgressLine("restoring", of: size)
         defer { progress.end() }
+        let data = try call.open(store + "/data.mdb")
+        defer { data.close() }
+        let isKept = form == .lmdb
         let summary = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotFile.load(file, into: backend) { progress.reached($0) }
+            try SnapshotFile.load(file, into: backend) { bytes in
+                progress.reached(bytes)
+                if isKept { data.startWriteback() }
+            }
         }
         try starting { () throws(StartError) in
             try Startup.restore(

@@ -137,6 +137,8 @@ package enum ObjectFile {
                 }
                 position += Int64(bytes.count)
             }
+            // Every 4 MiB.
+            if position >> 22 != written >> 22 { target?.startWriteback() }
             (snapshotHash, written) = (hash, position)
         }
     }

@@ -93,6 +93,7 @@ package struct FolderStore: ObjectStore {
             let piece = try file.read(at: offset, count: 1 << 20)
             if piece.isEmpty { break }
             try copy.write(piece, at: offset)
+            copy.startWriteback()
             offset += Int64(piece.count)
             progress(offset)
         }

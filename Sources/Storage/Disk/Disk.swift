@@ -57,6 +57,10 @@ package protocol DiskFile: AnyObject, Sendable {
     /// anything written since the last success.
     func sync() throws(DiskError)
 
+    /// Lets the disk start on what was written so far, so that a later `sync` has less to wait for.
+    /// It makes nothing durable.
+    func startWriteback()
+
     /// Cuts or extends (with zeros) to `size` bytes.
     func truncate(to size: Int64) throws(DiskError)
 
@@ -102,6 +106,8 @@ package struct FileStatus: Hashable, Sendable {
 }
 
 extension DiskFile {
+    package func startWriteback() {}
+
     package func write(_ bytes: [UInt8], at offset: Int64) throws(DiskError) {
         try write(unsafe bytes.span.bytes, at: offset)
     }

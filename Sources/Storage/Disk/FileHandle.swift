@@ -1,3 +1,4 @@
+import CLinux
 import Glibc
 import Synchronization
 
@@ -72,6 +73,11 @@ final class FileHandle: DiskFile, DiskLock {
         while fdatasync(descriptor.load(ordering: .relaxed)) != 0 {
             guard errno == EINTR else { throw DiskError(errno: errno, "sync", path) }
         }
+    }
+
+    func startWriteback() {
+        // Only a hint: `sync` writes the rest, and reports errors.
+        _ = clinux_start_writeback(descriptor.load(ordering: .relaxed))
     }
 
     func truncate(to size: Int64) throws(DiskError) {
