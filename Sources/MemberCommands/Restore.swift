@@ -93,7 +93,7 @@ struct Restore {
         let file = try call.open(call.operand)
         defer { file.close() }
         try refuseUsedDirectory()
-        try verify(file)
+        try requireChecksum(in: file)
         let work = target + ".restoring"
         let began = NIODeadline.now()
         try onDisk { () throws(DiskError) in
@@ -163,27 +163,61 @@ struct Restore {
         )
     }
 
-    private func verify(_ file: any DiskFile) throws(Fatal) {
+    private func requireChecksum(in file: any DiskFile) throws(Fatal) {
         if call.flags.isOn("skip-hash-check") { return }
-        switch try onDisk({ () throws(DiskError) in try SnapshotChecksum(of: file) }) {
-        case .right: return
-        case .absent:
-            throw Fatal(
-                .failure,
-                "snapshot missing hash but --skip-hash-check=false",
-                remedy:
-                    """
-                    if this is a copied database file rather than a saved snapshot, pass \
-                    --skip-hash-check
-                    """
-            )
+        let size = try onDisk { () throws(DiskError) in try file.size() }
+        if SnapshotChecksum.isPresent(inFileOfSize: size) { return }
+        throw Restore.missingChecksum
+    }
+
+    private static let missingChecksum = Fatal(
+        .failure,
+        "snapshot missing hash but --skip-hash-check=false",
+        remedy:
+            """
+            if this is a copied database file rather than a saved snapshot, pass \
+            --skip-hash-check
+            """
+    )
+
+    private static func verify(_ file: any DiskFile) -> Result<Void, Fatal> {
+        let checksum: SnapshotChecksum
+        do throws(DiskError) {
+            checksum = try SnapshotChecksum(of: file)
+        } catch {
+            return .failure(Fatal.disk(error))
+        }
+        switch checksum {
+        case .right: return .success(())
+        case .absent: return .failure(missingChecksum)
         case .wrong(let expected, let found):
-            throw Fatal(
+            let damage = Fatal(
                 .corruption,
                 "expected sha256 \(hexadecimal(expected)), got \(hexadecimal(found))",
                 remedy: "the file is damaged; use another snapshot file"
             )
+            return .failure(damage)
         }
+    }
+
+    /// Copies the rows while another thread verifies the file's checksum. Loading is safe for any
+    /// bytes, and nothing is made of the rows until both have succeeded.
+    private func load(
+        _ file: any DiskFile,
+        into backend: LMDBBackend,
+        progress: @escaping (Int64) -> Void
+    ) throws(Fatal) -> SnapshotSummary {
+        let skipsCheck = call.flags.isOn("skip-hash-check")
+        let check: @Sendable () -> Result<Void, Fatal> = {
+            if skipsCheck { return .success(()) }
+            return Restore.verify(file)
+        }
+        let (_, summary) = try inParallel(check) { () throws(Fatal) -> SnapshotSummary in
+            try SnapshotCommands.damaged { () throws(SnapshotError) in
+                try SnapshotFile.load(file, into: backend) { progress($0) }
+            }
+        }
+        return summary
     }
 
     private func fill(
@@ -205,11 +239,17 @@ struct Restore {
         let data = try call.open(store + "/data.mdb")
         defer { data.close() }
         let isKept = form == .lmdb
-        let summary = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotFile.load(file, into: backend) { bytes in
+        let summary: SnapshotSummary
+        do throws(Fatal) {
+            summary = try load(file, into: backend) { bytes in
                 progress.reached(bytes)
                 if isKept { data.startWriteback() }
             }
+        } catch {
+            // Free the space now. The next restore removes what is left, or reports why it cannot.
+            backend.close()
+            try? call.disk.removeAll(work)
+            throw error
         }
         try starting { () throws(StartError) in
             try Startup.restore(
@@ -250,10 +290,16 @@ struct Restore {
         let source = try SnapshotCommands.damaged { () throws(SnapshotError) in
             try SnapshotView(of: file)
         }
-        let expected = try inBackend { () throws(BackendError) in
-            try StoreHash.ofVersions(upTo: revision, in: source)
+        let hashSource: @Sendable () -> Result<UInt32, Fatal> = {
+            do throws(BackendError) {
+                return .success(try StoreHash.ofVersions(upTo: revision, in: source))
+            } catch {
+                return .failure(Fatal.backend(error))
+            }
         }
-        let found = restored.flatMap { try? StoreHash.ofVersions(upTo: revision, in: $0) }
+        let (expected, found) = try inParallel(hashSource) { () throws(Fatal) -> UInt32? in
+            restored.flatMap { try? StoreHash.ofVersions(upTo: revision, in: $0) }
+        }
         guard found == expected else {
             throw Fatal(
                 .corruption,

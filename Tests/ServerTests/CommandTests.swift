@@ -280,6 +280,7 @@ extension RunningMembers {
             #expect(damaged.status == ExitCode.corruption.rawValue)
             #expect(damaged.errors.contains("expected sha256"))
             #expect(try FileDisk().status(path("e")) == nil)
+            #expect(try FileDisk().status(path("e.restoring")) == nil)
         }
     }
 }

@@ -13,10 +13,14 @@ package enum SnapshotChecksum: Hashable, Sendable {
     /// The bytes of a checksum.
     package static let size: Int = SHA256.byteCount
 
+    package static func isPresent(inFileOfSize size: Int64) -> Bool {
+        size % 512 == Int64(Self.size)
+    }
+
     /// What stands behind the database of this file, compared with the database.
     package init(of file: any DiskFile) throws(DiskError) {
         let size = try file.size()
-        guard size % 512 == Int64(Self.size) else {
+        guard Self.isPresent(inFileOfSize: size) else {
             self = .absent
             return
         }
