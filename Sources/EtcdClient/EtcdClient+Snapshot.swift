@@ -51,6 +51,8 @@ package struct SnapshotStream {
 
     let endpoint: String
     var messages: ClientStream.Messages
+    /// The rest of the last batch, in reverse order.
+    var arrived: [ByteBuffer] = []
 
     package struct Piece {
         package let bytes: [UInt8]
@@ -61,7 +63,10 @@ package struct SnapshotStream {
     /// The next bytes, in order; nil at the end.
     package mutating func next() async -> Result<Piece?, EtcdClientError> {
         do throws(GRPCStatus) {
-            guard let message = try await messages.next() else { return .success(nil) }
+            if arrived.isEmpty, let batch = try await messages.nextBatch() {
+                arrived = batch.reversed()
+            }
+            guard let message = arrived.popLast() else { return .success(nil) }
             let answer = try SnapshotResponse(decoding: message)
             return .success(Piece(bytes: Array(answer.blob), left: answer.remainingBytes))
         } catch {
