@@ -128,4 +128,4 @@ class Lab:
 
     def print_logs(self) -> None:
         for log in sorted(self.work.glob("*.log")):
-            print(f"--- {log.name}", *log.read_text().splitlines()[-30:], sep="\n")
+            print(f"--- {log.name}", *log.read_text().splitlines()[-15:], sep="\n")

@@ -44,6 +44,7 @@ def declare_clusters(lab: Lab) -> None:
     lab.declare("frozen")
     lab.declare("full", replicas=1, storage={"quota": "16Mi"})
     lab.declare("unsaved", replicas=1, backup=backup("broken"))
+    lab.declare("lost", replicas=1)
     lab.declare("stopped", replicas=1)
 
 
@@ -70,9 +71,9 @@ def check_healthy(lab: Lab) -> None:
         targets = [
             (t["scrapeUrl"], t["health"], t["lastError"]) for t in api("targets")["activeTargets"]
         ]
-        return None if [health for _, health, _ in targets] == ["up"] * 9 else f"targets {targets}"
+        return None if [health for _, health, _ in targets] == ["up"] * 10 else f"targets {targets}"
 
-    eventually("the operator and eight members are scraped, three with TLS", unscraped)
+    eventually("the operator and nine members are scraped, three with TLS", unscraped)
     # An empty result proves nothing until the rules have seen the samples.
     time.sleep(10)
     eventually("healthy and stopped clusters raise no alert", active)
@@ -98,10 +99,12 @@ def inject_faults(lab: Lab) -> list[int]:
     lab.start_replica()
 
     lab.etcdctl("secure", "put", "hello", "world")
-    for member in lab.members("secure")[:2]:
-        os.kill(member["processID"], signal.SIGSTOP)
-        shutil.rmtree(lab.work / "state/clusters/default/secure/members" / member["name"] / "data")
-        os.kill(member["processID"], signal.SIGKILL)
+    for cluster in ("secure", "lost"):
+        for member in lab.members(cluster)[:2]:
+            directory = lab.work / "state/clusters/default" / cluster / "members" / member["name"]
+            os.kill(member["processID"], signal.SIGSTOP)
+            shutil.rmtree(directory / "data")
+            os.kill(member["processID"], signal.SIGKILL)
     return frozen
 
 
@@ -155,7 +158,7 @@ def check_dashboard(clusters: list[str], start: float) -> None:
     panels = dashboard()["panels"]
     targets = [(panel["title"], target) for panel in panels for target in panel.get("targets", [])]
     # One TLS cluster must fill every panel but these, which show the faults of another.
-    elsewhere = {"Blocked by": "full", "Failed requests": "full"}
+    elsewhere = {"Blocked by": "lost", "Failed requests": "full"}
     eventually(
         f"each of the dashboard's {len(targets)} queries returns data",
         lambda: [
@@ -181,13 +184,16 @@ def main(lab: Lab) -> None:
     expect(
         "pending|firing",
         ("EtcdQuotaNearlyFull", "full"),
-        ("EtcdReconcileBlocked", "full"),
+        ("EtcdReconcileBlocked", "lost"),
+        ("EtcdDegraded", "full"),
+        # The recovery gave its members new names.
+        ("EtcdMemberNotScraped", "secure"),
         ("EtcdBackupFailing", "unsaved"),
         ("EtcdSpecFileRejected", ""),
     )
     lab.list_members()
     check_rules()
-    check_dashboard(["frozen", "full", "secure", "stopped", "unsaved"], start)
+    check_dashboard(["frozen", "full", "lost", "secure", "stopped", "unsaved"], start)
 
     for process in frozen:
         os.kill(process, signal.SIGCONT)

@@ -204,7 +204,7 @@ tests:
     interval: 1m
     input_series:
       - *operator
-      - series: 'etcd_operator_blocked{namespace="n",cluster="c",reason="NoSpace"}'
+      - series: 'etcd_operator_blocked{namespace="n",cluster="c",reason="QuorumLost"}'
         values: 1x19 stale
       - series: 'etcd_operator_condition{namespace="n",cluster="c",type="Degraded",status="True"}'
         values: 1x40
@@ -213,13 +213,32 @@ tests:
       - expr: *firing
         eval_time: 19m
         exp_samples:
-          - labels: '{alertname="EtcdReconcileBlocked",namespace="n",cluster="c",reason="NoSpace"}'
+          - labels: '{alertname="EtcdReconcileBlocked",namespace="n",cluster="c",reason="QuorumLost"}'
             value: 1
       - {expr: *firing, eval_time: 34m}
       - expr: *firing
         eval_time: 35m
         exp_samples:
           - {labels: '{alertname="EtcdDegraded",namespace="n",cluster="c"}', value: 1}
+
+  - name: one cluster's rollout is halted, another is paused, and a third is stopped
+    interval: 1m
+    input_series:
+      - *operator
+      - series: 'etcd_operator_condition{namespace="n",cluster="c",type="Ready",status="False"}'
+        values: 1x40
+      - series: 'etcd_operator_condition{namespace="n",cluster="d",type="Ready",status="False"}'
+        values: 1x40
+      - {series: 'etcd_operator_blocked{namespace="n",cluster="d",reason="Paused"}', values: 1x40}
+      - series: 'etcd_operator_condition{namespace="n",cluster="e",type="Ready",status="False"}'
+        values: 1x40
+      - {series: 'etcd_operator_phase{namespace="n",cluster="e",phase="Stopped"}', values: 1x40}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 29m}
+      - expr: *firing
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="EtcdSpecNotMet",namespace="n",cluster="c"}', value: 1}
 
   - name: backups fail
     interval: 1m

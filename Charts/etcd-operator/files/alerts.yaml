@@ -187,7 +187,7 @@ groups:
           runbook_url: Troubleshooting.md#a-majority-is-lost
 
       - alert: EtcdReconcileBlocked
-        expr: max by (namespace, cluster, reason) (etcd_operator_blocked)
+        expr: max by (namespace, cluster, reason) (etcd_operator_blocked{reason!="Paused"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -198,12 +198,25 @@ groups:
       - alert: EtcdDegraded
         expr: |
           max by (namespace, cluster) (etcd_operator_condition{type="Degraded", status="True"})
-          unless on (namespace, cluster) etcd_operator_blocked
+          unless on (namespace, cluster) etcd_operator_blocked{reason!="Paused"}
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has an unresolved problem."
           runbook_url: Troubleshooting.md#first-commands
+
+      # For example, a halted rollout: the cluster is neither blocked nor degraded.
+      - alert: EtcdSpecNotMet
+        expr: |
+          max by (namespace, cluster) (etcd_operator_condition{type="Ready", status="False"})
+          unless on (namespace, cluster) etcd_operator_blocked
+          unless on (namespace, cluster) etcd_operator_condition{type="Degraded", status="True"}
+          unless cluster:etcd_operator_stopped:max
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} does not match its spec."
+          runbook_url: Troubleshooting.md#the-operator-is-blocked
 
       - alert: EtcdBackupFailing
         expr: |
