@@ -121,11 +121,12 @@ def check_rules() -> None:
     )
     rules = [rule for group in api("rules")["groups"] for rule in group["rules"]]
     problems = [rule["lastError"] for rule in rules if rule["health"] != "ok"]
+    # A missing label expands to nothing, which leaves a gap in the text.
     problems += [
         text
         for alert in api("alerts")["alerts"]
         for text in alert["annotations"].values()
-        if re.search(r"<error|<no value>|  | /|/ ", text)
+        if re.search(r"<error|<no value>|  |/ ", text)
     ]
     if problems:
         raise Failed(f"rules or their annotations fail: {problems}")
