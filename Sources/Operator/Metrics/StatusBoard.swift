@@ -1,5 +1,5 @@
 package import ClusterAPI
-package import Controller
+import Controller
 import Cryptography
 import FoundationEssentials
 import Machine
