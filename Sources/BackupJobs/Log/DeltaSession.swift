@@ -72,7 +72,7 @@ struct DeltaSession: Sendable {
     /// Bytes that may have come and are not written down yet; the rest waits in the member.
     private static let mostHeld: Int64 = 128 << 20
     /// Waking up for every change costs more than handling it, so changes gather for this long.
-    private static let batchPause = Duration.milliseconds(10)
+    private static let batchPause = Duration.milliseconds(50)
     /// No pause follows a batch of this many bytes, because the watch may be behind.
     private static let smallBatch: Int64 = 64 << 10
 
