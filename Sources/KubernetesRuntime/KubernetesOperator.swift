@@ -95,7 +95,7 @@ package struct KubernetesOperator: Sendable {
             tasks.addTask { await server.run() }
             guard let board else { return }
             tasks.addTask {
-                await board.sample { () throws(OperatorError) -> Overview in self.overview() }
+                await board.sample { .success(self.overview()) }
             }
             for await report in self.progress {
                 if case .event(let event) = report { board.record(event) }

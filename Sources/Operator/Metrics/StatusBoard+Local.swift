@@ -8,7 +8,7 @@ extension StatusBoard {
     /// Samples the clusters of a state directory, and follows their stored events. It may block.
     func follow(_ directory: StateDirectory, logger: Logger, report: () -> OperatorReport) async {
         var followers: [ClusterName: LineFollower<Event>] = [:]
-        await sample { () throws(OperatorError) -> Overview in
+        func read() throws(OperatorError) -> Overview {
             // The page shows such a cluster as unreadable.
             let stored = try directory.resources { name, error in
                 logger.debug("cannot read cluster \(name)", metadata: ["error": "\(error)"])
@@ -31,5 +31,6 @@ extension StatusBoard {
             overview.rejectedFiles = current.rejections.map { $0.file }
             return overview
         }
+        await sample { Result(catching: read) }
     }
 }

@@ -1,5 +1,5 @@
 package import ClusterAPI
-import Controller
+package import Controller
 import Cryptography
 import FoundationEssentials
 import Machine
@@ -28,12 +28,11 @@ package final class StatusBoard: Sendable {
     }
 
     /// Records an overview every few seconds until the task is canceled.
-    package func sample(_ read: () throws(OperatorError) -> Overview) async {
+    package func sample(_ read: () -> Result<Overview, OperatorError>) async {
         while !Task.isCancelled {
-            do throws(OperatorError) {
-                let overview = try read()
-                history.withLock { $0.record(overview) }
-            } catch {
+            switch read() {
+            case .success(let overview): history.withLock { $0.record(overview) }
+            case .failure(let error):
                 let message = error.description
                 history.withLock { $0.recordFailure(message) }
             }
