@@ -2,6 +2,7 @@ package import Chance
 import ClusterAPI
 import Planning
 package import SimulationKit
+import StorageDoubles
 
 /// A run of a world of the operator: faults for a while; then nothing new goes wrong, and the
 /// cluster must come to what is declared.
