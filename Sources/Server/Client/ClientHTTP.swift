@@ -12,17 +12,17 @@ final class ClientHTTP {
     private let gateway: Gateway?
     private let identifiesByCertificate: (@escaping (Bool) -> Void) -> Void
 
-    /// - Parameter identifiesByCertificate: Whether a certificate's common name is a user name for
-    ///   gRPC calls at present.
     init(
         _ settings: HTTPSettings,
         _ configuration: GRPCServerConfiguration,
-        eventLoop: any EventLoop,
-        identifiesByCertificate: @escaping (@escaping (Bool) -> Void) -> Void
+        _ services: ClientServices,
+        eventLoop: any EventLoop
     ) {
         self.settings = settings
-        gateway = settings.servesGateway ? Gateway(configuration, eventLoop: eventLoop) : nil
-        self.identifiesByCertificate = identifiesByCertificate
+        gateway =
+            settings.servesGateway
+            ? Gateway(configuration, slots: services.gatewaySlots, eventLoop: eventLoop) : nil
+        identifiesByCertificate = services.identifiesByCertificate
     }
 
     /// The last handler of a connection's HTTP pipeline.

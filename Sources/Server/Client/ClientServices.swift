@@ -10,6 +10,7 @@ struct ClientServices {
     let routes: ClientHTTP.Routes
     /// Whether a certificate's common name is a user name for gRPC calls at present.
     let identifiesByCertificate: (@escaping (Bool) -> Void) -> Void
+    let gatewaySlots: GatewaySlots
 }
 
 extension ClientServices {
@@ -30,6 +31,7 @@ extension ClientServices {
         )
         let metrics = MetricsEndpoint(loop: loop, watches: watches, router: measured)
         router = measured
+        gatewaySlots = GatewaySlots(limit: settings.maxConcurrentStreams)
         routes = HealthEndpoints(loop: loop, announced: settings.announced, metrics: metrics).answer
         identifiesByCertificate = { reply in
             reply(settings.trustsClientCommonName && loop.member.keyspace.auth.isEnabled)

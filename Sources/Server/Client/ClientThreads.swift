@@ -31,13 +31,15 @@ final class ClientThreads: Sendable {
     func open(_ services: ClientServices, _ settings: Settings) {
         let paths = GatewayRoute.methods + HealthService.paths
         let configuration = GRPCServerConfiguration(settings, router: services.router)
+        let slots = services.gatewaySlots
         let services = NIOLoopBound(services, eventLoop: inbox.eventLoop)
         relays.value = ports.map { [inbox] port in
             let loop = port.eventLoop
             let relay = RelayServer(configuration, paths: paths, inbox: inbox, connectionLoop: loop)
             let address = relay.address
             loop.execute {
-                let relayed = Self.relay(services, through: inbox, RelayRouter(to: address), loop)
+                let router = RelayRouter(to: address)
+                let relayed = Self.relay(services, through: inbox, router, slots, loop)
                 port.value = ClientPort(relayed, settings, eventLoop: loop)
             }
             return relay
@@ -49,6 +51,7 @@ final class ClientThreads: Sendable {
         _ services: NIOLoopBound<ClientServices>,
         through inbox: LoopInbox,
         _ router: RelayRouter,
+        _ gatewaySlots: GatewaySlots,
         _ loop: any EventLoop
     ) -> ClientServices {
         func ask<Answer: Sendable>(
@@ -57,14 +60,16 @@ final class ClientThreads: Sendable {
         ) {
             let reply = NIOLoopBound(reply, eventLoop: loop)
             inbox.post {
-                question(services.value) { answer in reply.eventLoop.execute { reply.value(answer) }
+                question(services.value) { answer in
+                    reply.eventLoop.execute { reply.value(answer) }
                 }
             }
         }
         return ClientServices(
             router: router,
             routes: { head, reply in ask(reply) { $0.routes(head, $1) } },
-            identifiesByCertificate: { reply in ask(reply) { $0.identifiesByCertificate($1) } }
+            identifiesByCertificate: { reply in ask(reply) { $0.identifiesByCertificate($1) } },
+            gatewaySlots: gatewaySlots
         )
     }
 

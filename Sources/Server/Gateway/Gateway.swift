@@ -8,16 +8,15 @@ final class Gateway {
     let maxBodyBytes: Int
     let client: LocalClient
 
-    /// etcd's gateway uses one gRPC connection, so `--max-concurrent-streams` limits all its calls.
-    /// Here each event loop has a gateway, and with it that limit.
-    private var freeSlots: Int
+    private let slots: GatewaySlots
+    private let eventLoop: any EventLoop
     private var waiting: [GatewayCall] = []
 
-    init(_ configuration: GRPCServerConfiguration, eventLoop: any EventLoop) {
+    init(_ configuration: GRPCServerConfiguration, slots: GatewaySlots, eventLoop: any EventLoop) {
         maxBodyBytes = 2 * configuration.maxReceiveMessageSize
         client = LocalClient(configuration, eventLoop: eventLoop)
-        let limit = configuration.maxConcurrentStreams
-        freeSlots = limit == 0 ? Int.max : Int(limit)
+        self.slots = slots
+        self.eventLoop = eventLoop
     }
 
     /// The path after `/v3/` or `/v3beta/`; nil if the request is not for the gateway.
@@ -55,13 +54,11 @@ final class Gateway {
 
     /// A call has ended, or was canceled before it started.
     func remove(_ call: GatewayCall, hadSlot: Bool) {
-        if hadSlot { freeSlots += 1 } else { waiting.removeAll { $0 === call } }
-        startWaitingCalls()
+        if hadSlot { slots.release() } else { waiting.removeAll { $0 === call } }
     }
 
-    private func startWaitingCalls() {
-        while freeSlots > 0, !waiting.isEmpty {
-            freeSlots -= 1
+    func startWaitingCalls() {
+        while !waiting.isEmpty, slots.take(for: NIOLoopBound(self, eventLoop: eventLoop)) {
             waiting.removeFirst().start()
         }
     }
