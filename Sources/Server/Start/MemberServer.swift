@@ -161,9 +161,11 @@ package final class MemberServer: Sendable {
         let isOutvoted = voters.count(where: differing.contains) > voters.count / 2
         let closed = plan.eventLoop.flatSubmit {
             assembly.value.loop.halt()
+            assembly.value.closeClients()
             return assembly.value.loop.closeFiles()
         }
         _ = try? await closed.get()
+        plan.directory.release()
         throw Fatal(
             isOutvoted ? .corruption : .failure,
             """
