@@ -96,6 +96,8 @@ import Testing
                 ["--auto-compaction-mode=", "--auto-compaction-retention=1h"],
                 "undefined auto-compaction-mode"
             ),
+            (["--client-threads=many"], "invalid value \"many\" for --client-threads"),
+            (["--client-threads=65"], "invalid value \"65\" for --client-threads"),
             (["--log-level=loud"], "invalid value \"loud\" for flag -log-level"),
             (
                 ["--corrupt-check-time=1s", "--experimental-corrupt-check-time=2s"],

@@ -42,6 +42,30 @@ extension RunningMembers {
             }
         }
 
+        @Test func `many long ranges at once each have all their records, in order`() async throws {
+            try await TestCluster.with(size: 1) { cluster in
+                try await cluster.startAll()
+                let client = await cluster.client(0)
+                let values = (10..<50).map { String(repeating: "\($0)", count: 10_000) }
+                for value in values {
+                    _ = try await client.put(PutRequest("k\(value.prefix(2))", value))
+                }
+                try await withThrowingTaskGroup { group in
+                    for number in 0..<30 {
+                        group.addTask {
+                            var request = RangeRequest("k")
+                            request.rangeEnd = Data("l".utf8)
+                            request.sortOrder = number % 2 == 0 ? .none : .descend
+                            let found = try await client.range(request).values
+                            let isRight = found == (number % 2 == 0 ? values : values.reversed())
+                            #expect(isRight)
+                        }
+                    }
+                    try await group.waitForAll()
+                }
+            }
+        }
+
         @Test func `a leader that is told to stop hands its office over`() async throws {
             try await TestCluster.with(size: 3) { cluster in
                 try await cluster.startAll()
