@@ -127,5 +127,12 @@ extension Page {
           li { grid-template-columns: 72px 88px 1fr; }
           li span:last-child { grid-column: 1 / -1; }
         }
+        @media (max-width: 500px) {
+          .columns { padding: 12px 8px; }
+          th, td { padding-right: 10px; }
+          .text { min-width: 110px; }
+          li { grid-template-columns: 72px 1fr; }
+          li time { display: none; }
+        }
         """
 }
