@@ -278,7 +278,7 @@ class Host:
         def promote() -> None:
             self.require_running()
             if (member := own_member()).get("isLearner"):
-                # With authentication, a promotion that a follower forwards can time out.
+                # A follower would forward the request, and hide some errors behind a timeout.
                 leader = leader_url(endpoint)
                 run("etcd-member-ctl", "member", "promote", f"{member['ID']:x}", endpoint=leader)
             read(LOCAL)
