@@ -46,7 +46,7 @@ extension RunningMembers {
             try await TestCluster.with(size: 1) { cluster in
                 try await cluster.startAll()
                 let client = await cluster.client(0)
-                let values = (10..<50).map { String(repeating: "\($0)", count: 10_000) }
+                let values = (10..<50).map { String(repeating: "\($0)", count: 20_000) }
                 for value in values {
                     _ = try await client.put(PutRequest("k\(value.prefix(2))", value))
                 }

@@ -16,9 +16,6 @@ final class RangeReading {
     private var walk: RangeWalk?
     private var keyspace: Keyspace
 
-    /// Shorter ranges are not worth two thread switches.
-    private static let bytesOnLoop = 256 << 10
-
     init(
         _ request: RangeRequest,
         _ calls: ServiceCalls,
@@ -57,7 +54,7 @@ final class RangeReading {
             }
             walk = nil
             let encoder = RangeEncoder(records, header: calls.bareHeader)
-            if let outcome = encoder.start(keyspace, bytes: Self.bytesOnLoop) {
+            if let outcome = encoder.start(keyspace, bytes: RangeThreads.bytesOnLoop) {
                 return respond(outcome)
             }
             threads.acquire { self.calls.loop.perform { self.handOver(encoder) } }

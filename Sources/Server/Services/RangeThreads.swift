@@ -6,6 +6,10 @@ import NIOPosix
 final class RangeThreads {
     private static let count = min(max(System.coreCount - 1, 1), 8)
 
+    /// What the member's loop reads of a range itself. Handing it over costs CPU time, which pays
+    /// sooner where cores are spare.
+    static let bytesOnLoop = System.coreCount > 2 ? 128 << 10 : 1 << 20
+
     static let pool = {
         let pool = NIOThreadPool(numberOfThreads: count)
         pool.start()

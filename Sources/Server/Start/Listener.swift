@@ -15,7 +15,7 @@ final class Listener: Sendable {
     }
 
     /// Binds all URLs of a flag. URLs that differ only in their scheme share one socket.
-    /// `accept` runs for every connection, on one of `connectionLoops`, with the URLs of its socket.
+    /// `accept` runs for each connection, on one of `connectionLoops`, with the URLs of its socket.
     static func bind(
         _ urls: [ListenURL],
         flag: String,
