@@ -23,6 +23,9 @@ final class PeerQuestions {
     static let promotePrefix = "/members/promote/"
     static let downgradePath = "/downgrade/enabled"
 
+    /// Why the leader may reject the client of a forwarded promotion.
+    static let denials: [EtcdError] = [.userEmpty, .permissionDenied, .invalidAuthToken]
+
     static func serves(_ path: Substring) -> Bool {
         path == hashPath || path == downgradePath || path.hasPrefix(promotePrefix)
     }
@@ -162,7 +165,8 @@ final class PeerQuestions {
             isTimeout ? .requestTimeout : isRefusal ? .serviceUnavailable : .internalServerError
         var headers = headers
         headers.replaceOrAdd(name: "Content-Type", value: "application/json")
-        let text = isTimeout || isRefusal ? error.message : "Internal Server Error"
+        let isTold = isTimeout || isRefusal || denials.contains(error)
+        let text = isTold ? error.message : "Internal Server Error"
         let json = "{\"message\":" + JSONText.string(text) + "}"
         return HTTPAnswer(status, headers, body: Array(json.utf8))
     }

@@ -82,6 +82,9 @@ final class PromotionForwarding {
             return .failure(.memberNotEnoughStarted)
         case .serviceUnavailable where text.contains(EtcdError.unhealthy.message):
             return .failure(.unhealthy)
+        case .internalServerError:
+            // Asking again would not help. A client that has only a certificate is anonymous there.
+            return PeerQuestions.denials.first { text.contains($0.message) }.map { .failure($0) }
         default: return nil
         }
     }

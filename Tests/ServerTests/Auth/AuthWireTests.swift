@@ -184,30 +184,67 @@ extension RunningMembers {
             }
         }
 
+        /// Flags that give member 0 a TLS port, and those for etcdctl to use it as this user.
+        private func secure(
+            _ cluster: AuthCluster,
+            for user: String
+        ) throws -> (member: [String], etcdctl: [String]) {
+            let authority = try CertificateAuthority.create(name: "test")
+            let issued = try authority.issue(
+                name: user,
+                hosts: ["127.0.0.1"],
+                usages: [.server, .client],
+                validity: .seconds(3_600)
+            )
+            let ca = try cluster.write("ca.pem", authority.certificate)
+            let certificate = try cluster.write("user.pem", issued.certificate)
+            let key = try cluster.write("user.key", issued.key)
+            let member = [
+                "--listen-client-urls=\(cluster.clientURL(0)),\(cluster.secureURL)",
+                "--cert-file=\(certificate)", "--key-file=\(key)", "--trusted-ca-file=\(ca)",
+                "--client-cert-auth",
+            ]
+            let etcdctl = [
+                "--endpoints=\(cluster.secureURL)", "--cacert=\(ca)", "--cert=\(certificate)",
+                "--key=\(key)",
+            ]
+            return (member, etcdctl)
+        }
+
+        @Test func `a follower reports that the leader rejects a promotion's client`() async throws
+        {
+            let etcdctl = try EtcdRelease.v3_5.tool("etcdctl")
+            try await AuthCluster.with { cluster in
+                let flags = try secure(cluster, for: "root")
+                try cluster.start(0, of: 2, flags.member)
+                try cluster.start(1, of: 2)
+                let follower = try await cluster.connect(0)
+                let leader = try await cluster.connect(1)
+                try await eventually("member 1 leads") {
+                    let status: StatusResponse =
+                        try await leader.call("Maintenance/Status", StatusRequest.self)
+                    if status.leader == status.header.memberID { return true }
+                    let move = "Maintenance/MoveLeader"
+                    let target = "targetID:\(status.header.memberID)"
+                    _ = try await follower.outcome(move, MoveLeaderRequest.self, target)
+                    return false
+                }
+                try await follower.enableAuth()
+                let run = try await Program.run(
+                    etcdctl,
+                    flags.etcdctl + ["member", "promote", "1"]
+                )
+                #expect(run.errors.contains("user name is empty"))
+            }
+        }
+
         @Test func `a certificate's common name is the user`() async throws {
             let etcdctl = try EtcdRelease.v3_5.tool("etcdctl")
             try await AuthCluster.with { cluster in
-                let authority = try CertificateAuthority.create(name: "test")
-                let issued = try authority.issue(
-                    name: "u",
-                    hosts: ["127.0.0.1"],
-                    usages: [.server, .client],
-                    validity: .seconds(3_600)
-                )
-                let ca = try cluster.write("ca.pem", authority.certificate)
-                let certificate = try cluster.write("u.pem", issued.certificate)
-                let key = try cluster.write("u.key", issued.key)
-                let flags = [
-                    "--listen-client-urls=\(cluster.clientURL(0)),\(cluster.secureURL)",
-                    "--cert-file=\(certificate)", "--key-file=\(key)", "--trusted-ca-file=\(ca)",
-                    "--client-cert-auth",
-                ]
-                try cluster.start(0, flags)
+                let flags = try secure(cluster, for: "u")
+                try cluster.start(0, flags.member)
                 try await cluster.connect().enableAuth()
-                let put = [
-                    "--endpoints=\(cluster.secureURL)", "--cacert=\(ca)", "--cert=\(certificate)",
-                    "--key=\(key)", "put",
-                ]
+                let put = flags.etcdctl + ["put"]
                 #expect(try await Program.run(etcdctl, put + ["b", "v"]).output == "OK\n")
                 #expect(try await Program.run(etcdctl, put + ["d", "v"]).errors.contains(denied))
             }

@@ -278,7 +278,7 @@ class Host:
         def promote() -> None:
             self.require_running()
             if (member := own_member()).get("isLearner"):
-                # A follower would forward the request, and hide some errors behind a timeout.
+                # A follower cannot forward the identity of a certificate to the leader.
                 leader = leader_url(endpoint)
                 run("etcd-member-ctl", "member", "promote", f"{member['ID']:x}", endpoint=leader)
             read(LOCAL)
