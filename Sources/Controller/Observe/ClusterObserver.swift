@@ -106,7 +106,11 @@ final class ClusterObserver {
         if reuses {
             reuseProbes(&seen)
         } else {
-            await members.probeCluster(&seen, record)
+            if isStoppingLastMember(seen, record) {
+                assumeLostQuorum(&seen)
+            } else {
+                await members.probeCluster(&seen, record)
+            }
             seen.now.monotonic = clocks.monotonicNow()
             await updateHistories(&seen, record, began: base.now.monotonic)
         }
@@ -179,6 +183,25 @@ final class ClusterObserver {
                     seen.members[index].directory = .unknown(error.description)
                 }
             }
+        }
+    }
+
+    /// Whether a restore has told all members but one to stop. Probes would then wait for a quorum
+    /// until they time out, which prolongs the outage.
+    private func isStoppingLastMember(_ seen: Observation, _ record: ClusterRecord) -> Bool {
+        guard record.recovery?.restore != nil, record.recovery?.phase == .stopping,
+            seen.members.count > 1, seen.members.contains(where: \.isRunning),
+            !seen.members.contains(where: { $0.process == .unreachable })
+        else { return false }
+        return seen.members.count { $0.isRunning && !$0.isStopping } <= 1
+    }
+
+    /// Keeps the last known leader, because it must be stopped after its followers.
+    private func assumeLostQuorum(_ seen: inout Observation) {
+        for index in seen.members.indices where seen.members[index].isRunning {
+            var probe = Probe(.noLeader, message: "the members are stopping for a restore")
+            probe.leaderID = self[seen.members[index].name].lastProbe.leaderID
+            seen.members[index].probe = probe
         }
     }
 
