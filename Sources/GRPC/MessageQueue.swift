@@ -3,9 +3,12 @@ package import NIOCore
 /// The messages of a stream that wait to be sent, each with its five octets of prefix. The first is
 /// kept apart, so that a unary call needs no array.
 package struct MessageQueue {
+    private typealias Prefix = (isCompressed: Bool, length: UInt32)
+
     private struct Entry {
         var body: ByteBuffer
-        let isCompressed: Bool
+        /// The compression flag and the length. Nil if the entry continues the previous one.
+        let prefix: Prefix?
     }
 
     private var first: Entry?
@@ -17,13 +20,24 @@ package struct MessageQueue {
     package init() {}
 
     package mutating func append(_ body: ByteBuffer, isCompressed: Bool = false) {
-        bytes += body.readableBytes + 5
-        let message = Entry(body: body, isCompressed: isCompressed)
+        append(OutgoingMessage(body), isCompressed: isCompressed)
+    }
+
+    package mutating func append(_ message: OutgoingMessage, isCompressed: Bool = false) {
+        bytes += message.size + 5
+        let length = UInt32(truncatingIfNeeded: message.size)
+        append(Entry(body: message.head, prefix: (isCompressed, length)))
+        if let tail = message.tail, tail.readableBytes > 0 {
+            append(Entry(body: tail, prefix: nil))
+        }
+    }
+
+    private mutating func append(_ entry: Entry) {
         if first == nil {
-            first = message
+            first = entry
         } else {
-            rest = rest ?? CircularBuffer(initialCapacity: 4)
-            rest?.append(message)
+            if rest == nil { rest = CircularBuffer(initialCapacity: 4) }
+            rest?.append(entry)
         }
     }
 
@@ -35,15 +49,15 @@ package struct MessageQueue {
         while left > 0, var message = first {
             // Let go of the buffer while it is read from, else reading copies it.
             first = nil
-            let prefix = min(left, 5 - prefixSent)
-            if prefix > 0 {
-                writePrefix(prefix, of: message, to: &out)
-                left -= prefix
+            if let prefix = message.prefix, prefixSent < 5 {
+                let count = min(left, 5 - prefixSent)
+                writePrefix(count, of: prefix, to: &out)
+                left -= count
             }
             let body = min(left, message.body.readableBytes)
             if var slice = message.body.readSlice(length: body) { out.writeBuffer(&slice) }
             left -= body
-            if prefixSent == 5, message.body.readableBytes == 0 {
+            if prefixSent == 5 || message.prefix == nil, message.body.readableBytes == 0 {
                 prefixSent = 0
                 first = rest?.popFirst()
             } else {
@@ -56,16 +70,15 @@ package struct MessageQueue {
         self = MessageQueue()
     }
 
-    private mutating func writePrefix(_ count: Int, of message: Entry, to out: inout ByteBuffer) {
-        let flag: UInt8 = message.isCompressed ? 1 : 0
-        let length = UInt64(message.body.readableBytes)
+    private mutating func writePrefix(_ count: Int, of prefix: Prefix, to out: inout ByteBuffer) {
+        let flag: UInt8 = prefix.isCompressed ? 1 : 0
         if count == 5 {
             out.writeInteger(flag)
-            out.writeInteger(UInt32(truncatingIfNeeded: length))
+            out.writeInteger(prefix.length)
         } else {
-            let prefix = UInt64(flag) << 32 | length
+            let bits = UInt64(flag) << 32 | UInt64(prefix.length)
             for offset in prefixSent..<(prefixSent + count) {
-                out.writeInteger(UInt8(truncatingIfNeeded: prefix >> UInt64(8 * (4 - offset))))
+                out.writeInteger(UInt8(truncatingIfNeeded: bits >> UInt64(8 * (4 - offset))))
             }
         }
         prefixSent += count

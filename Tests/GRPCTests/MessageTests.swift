@@ -10,7 +10,14 @@ import Testing
         var random = seed.generator()
         let messages = (0..<20).map { _ in random.bytes(random.below(200)) }
         var queue = MessageQueue()
-        for message in messages { queue.append(ByteBuffer(bytes: message)) }
+        for message in messages {
+            let cut = random.below(message.count + 1)
+            let parts = OutgoingMessage(
+                ByteBuffer(bytes: message[..<cut]),
+                tail: ByteBuffer(bytes: message[cut...])
+            )
+            if random.below(2) == 0 { queue.append(parts) } else { queue.append(parts.joined) }
+        }
         #expect(queue.bytes == messages.reduce(0) { $0 + $1.count + 5 })
         var reader = MessageReader(limit: 1000)
         var got: [[UInt8]] = []

@@ -8,7 +8,7 @@ protocol IndirectClient: AnyObject {
     /// Bytes of responses that are still on their way to the client.
     var bufferedBytes: Int { get }
 
-    func enqueue(_ response: ByteBuffer)
+    func enqueue(_ response: OutgoingMessage)
     func end(_ status: GRPCStatus)
     /// A stream has read this many more bytes of its framed requests.
     func consumed(_ count: Int)

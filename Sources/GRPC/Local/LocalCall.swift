@@ -82,9 +82,9 @@ package final class LocalCall: IndirectClient {
 
     private func expire() { served?.abort(.deadlineExceeded) }
 
-    func enqueue(_ response: ByteBuffer) {
-        responses.append(response)
-        bufferedBytes += response.readableBytes
+    func enqueue(_ response: OutgoingMessage) {
+        responses.append(response.joined)
+        bufferedBytes += response.size
         deliverSoon()
     }
 

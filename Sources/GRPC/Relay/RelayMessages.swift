@@ -15,7 +15,7 @@ enum RelayRequest: Sendable {
 
 /// What goes the other way.
 enum RelayResponse: Sendable {
-    case message(slot: Int, ByteBuffer)
+    case message(slot: Int, OutgoingMessage)
     /// The method has read this many more bytes of framed requests.
     case consumed(slot: Int, Int)
     /// The last of every call, canceled or not.

@@ -85,9 +85,9 @@ package final class RelayRouter: GRPCRouter {
             switch response {
             case .message(let slot, let message):
                 guard let forwarded = calls[slot] else { continue }
-                forwarded.receivedBytes += message.readableBytes
+                forwarded.receivedBytes += message.size
                 if let unary = forwarded.call as? UnaryCall {
-                    unary.respond(message)
+                    unary.respond(message.joined)
                 } else {
                     (forwarded.call as? ServerStream)?.send(message)
                 }

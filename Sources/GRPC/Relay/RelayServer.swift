@@ -113,8 +113,8 @@ private final class RelayedCall: IndirectClient {
     var maxRequestSize: Int { server.maxRequestSize }
     var bufferedBytes: Int { sentBytes - writtenBytes }
 
-    func enqueue(_ response: ByteBuffer) {
-        sentBytes += response.readableBytes
+    func enqueue(_ response: OutgoingMessage) {
+        sentBytes += response.size
         server.outbox.append(.message(slot: slot, response))
     }
 

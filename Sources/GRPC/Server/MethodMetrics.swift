@@ -52,9 +52,9 @@ package final class MethodMetrics {
         bytesReceived += message.readableBytes
     }
 
-    func sent(_ message: ByteBuffer) {
+    func sent(_ message: OutgoingMessage) {
         messagesSent += 1
-        bytesSent += message.readableBytes
+        bytesSent += message.size
     }
 
     func finished(_ call: ServerCall, _ code: GRPCCode) {

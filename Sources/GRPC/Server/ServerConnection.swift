@@ -275,10 +275,10 @@ extension ServerConnection {
 
     func release(_ count: Int) { heldBytes -= count }
 
-    func enqueue(_ message: ByteBuffer, _ call: ServerCall) {
-        let compressed = call.usesGzip ? Gzip.compress(message) : nil
-        let body = compressed ?? message
-        unsentBytes += body.readableBytes + 5
+    func enqueue(_ message: OutgoingMessage, _ call: ServerCall) {
+        let compressed = call.usesGzip ? Gzip.compress(message.joined) : nil
+        let body = compressed.map { OutgoingMessage($0) } ?? message
+        unsentBytes += body.size + 5
         call.queue.append(body, isCompressed: compressed != nil)
     }
 

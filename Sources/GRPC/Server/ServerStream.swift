@@ -49,7 +49,9 @@ package final class ServerStream: ServerCall {
 
     /// Queues a message. Nothing limits the queue but the application, which watches
     /// `bufferedBytes` and `onWritable`.
-    package func send(_ message: ByteBuffer) {
+    package func send(_ message: ByteBuffer) { send(OutgoingMessage(message)) }
+
+    package func send(_ message: OutgoingMessage) {
         guard !isOver else { return }
         metrics?.sent(message)
         if let local { return local.enqueue(message) }

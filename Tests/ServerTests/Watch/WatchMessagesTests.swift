@@ -1,5 +1,6 @@
 import EtcdProto
 import Foundation
+import GRPC
 import Keyspace
 import KeyspaceDoubles
 import NIOCore
@@ -43,7 +44,7 @@ import Testing
         #expect(replies.map(\.watch).sorted() == ids.sorted())
         for reply in replies {
             var sent: [[UInt8]] = []
-            messages.encode(reply, term: 2) { sent.append(Array($0.readableBytesView)) }
+            messages.encode(reply, term: 2) { sent.append(Array($0.joined.readableBytesView)) }
             wanted.watchID = reply.watch
             let plain: [UInt8] = try wanted.serializedBytes()
             #expect(sent == [plain])

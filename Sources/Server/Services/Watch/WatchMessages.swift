@@ -1,27 +1,19 @@
 package import EtcdProto
+package import GRPC
 package import Keyspace
-package import NIOCore
+import NIOCore
 import ProtobufWire
 
 /// Makes `WatchResponse` messages of replies, by hand: the records of the keyspace are the bytes of
 /// `mvccpb.KeyValue` messages, so events are put together without taking them apart.
 ///
-/// Events that successive watchers share are encoded once. Watches with the same ID on different
-/// streams are sent the same buffer, and others a copy of the encoded events.
+/// Events that successive watchers share are encoded once, and their messages share that buffer.
 package struct WatchMessages {
     /// Messages with fragments are split so that they stay below it.
     private let mostBytes: Int
     private var header = ResponseHeader()
-    /// The last message with events that was not a fragment; it has the current header.
-    private var last: Encoded?
-
-    private struct Encoded {
-        let eventsNumber: UInt64
-        let watch: Int64
-        let message: ByteBuffer
-        /// The events are the end of the message.
-        let eventBytes: Int
-    }
+    /// The events that were encoded last, other than as fragments.
+    private var last: (number: UInt64, encoded: ByteBuffer)?
 
     package init(clusterID: ClusterID, memberID: MemberID, mostBytes: Int) {
         header.clusterID = clusterID.rawValue
@@ -30,15 +22,18 @@ package struct WatchMessages {
     }
 
     /// Calls with each message of a reply.
-    package mutating func encode(_ reply: WatchReply, term: UInt64, _ body: (ByteBuffer) -> Void) {
-        if header.revision != reply.revision || header.raftTerm != term {
-            header.revision = reply.revision
-            header.raftTerm = term
-            last = nil
+    package mutating func encode(
+        _ reply: WatchReply,
+        term: UInt64,
+        _ body: (OutgoingMessage) -> Void
+    ) {
+        header.revision = reply.revision
+        header.raftTerm = term
+        guard case .events(let events) = reply.content else {
+            return body(OutgoingMessage(control(reply)))
         }
-        guard case .events(let events) = reply.content else { return body(control(reply)) }
         if reply.mayFragment, needsFragments(events.list, watch: reply.watch) {
-            encodeFragments(events.list, watch: reply.watch, body)
+            encodeFragments(events.list, watch: reply.watch) { body(OutgoingMessage($0)) }
         } else {
             body(wholeMessage(events, watch: reply.watch))
         }
@@ -72,28 +67,17 @@ package struct WatchMessages {
 
     // MARK: Events
 
-    private mutating func wholeMessage(_ events: WatchEvents, watch: Int64) -> ByteBuffer {
-        var message: ByteBuffer
-        let size: Int
-        if let last, last.eventsNumber == events.number {
-            if last.watch == watch { return last.message }
-            size = last.eventBytes
-            var encoded = last.message
-            encoded.moveReaderIndex(to: encoded.writerIndex - size)
-            message = begin(watch: watch, reserving: size)
-            message.writeBuffer(&encoded)
-        } else {
-            size = Self.encodedSize(of: events.list)
-            message = begin(watch: watch, reserving: size)
-            for event in events.list { Self.write(event, to: &message) }
+    private mutating func wholeMessage(_ events: WatchEvents, watch: Int64) -> OutgoingMessage {
+        if let last, last.number == events.number {
+            return OutgoingMessage(begin(watch: watch, reserving: 0), tail: last.encoded)
         }
-        last = Encoded(
-            eventsNumber: events.number,
-            watch: watch,
-            message: message,
-            eventBytes: size
-        )
-        return message
+        let size = Self.encodedSize(of: events.list)
+        var message = begin(watch: watch, reserving: size)
+        for event in events.list { Self.write(event, to: &message) }
+        var encoded = message
+        encoded.moveReaderIndex(to: encoded.writerIndex - size)
+        last = (events.number, encoded)
+        return OutgoingMessage(message)
     }
 
     private func needsFragments(_ events: [WatchEvent], watch: Int64) -> Bool {
