@@ -27,7 +27,7 @@ extension WatchHub {
                 guard (first...last).contains(watcher.next),
                     let events = set.selection(for: watcher, keyspace, &eventsNumber)
                 else { continue }
-                if hasRoom(watcher.stream) {
+                if hasRoom(watcher.stream, for: events) {
                     tell(watcher, events, revision: revision)
                 } else {
                     dequeue(watcher)

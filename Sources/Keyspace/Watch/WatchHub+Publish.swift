@@ -38,7 +38,7 @@ extension WatchHub {
                 mostBytes: limits.batchBytes
             )
             guard let events else { continue }
-            guard hasRoom(watcher.stream) else {
+            guard hasRoom(watcher.stream, for: events) else {
                 watcher.next = events.firstRevision
                 set.removeSynced(watcher)
                 stall(watcher)
@@ -80,6 +80,7 @@ extension WatchHub {
             mayFragment: watcher.options.contains(.fragments)
         )
         watcher.isProgressDue = false
+        watcher.stream.lastEventsNumber = events.number
     }
 
     /// The keyspace is another one, that of a received snapshot: what happened in between is to be

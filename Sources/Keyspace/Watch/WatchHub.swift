@@ -43,6 +43,9 @@ package final class WatchHub {
     package struct Limits: Sendable {
         /// Bytes of one stream after which its watchers wait. One reply may exceed it.
         package var streamBytes = 1 << 20
+        /// How many times as much a stream may hold to take the events of its last reply for more
+        /// watchers. They share one buffer, and a watcher that stalls has to read history again.
+        package var sharingFactor = 16
         /// Bytes of all streams, above which each may have only a sixteenth.
         package var allBytes = 256 << 20
         /// Rows of one slice of history, which is not cut within a revision.
@@ -100,6 +103,11 @@ package final class WatchHub {
 
     func hasRoom(_ stream: WatchStream) -> Bool {
         stream.queuedBytes < room
+    }
+
+    func hasRoom(_ stream: WatchStream, for events: WatchEvents) -> Bool {
+        let isShared = stream.lastEventsNumber == events.number
+        return stream.queuedBytes < (isShared ? room * limits.sharingFactor : room)
     }
 
     /// Replies since the last time, in the order in which they are to be sent.

@@ -56,11 +56,16 @@ struct WatchClients {
         asked[stream]?.append(watch)
     }
 
-    /// Queues what the hub has to say; a full stream must not get events.
-    mutating func send(_ replies: [WatchReply], limit: Int) throws {
+    /// Queues what the hub has to say. A full stream may only get its last events again.
+    mutating func send(_ replies: [WatchReply], limits: WatchHub.Limits) throws {
+        var last: [WatchStreamID: UInt64] = [:]
         for reply in replies where unread[reply.stream] != nil {
-            if case .events = reply.content, bytes(reply.stream) >= limit {
-                throw Violation(description: "\(reply) although the stream is full")
+            if case .events(let events) = reply.content {
+                let isShared =
+                    last.updateValue(events.number, forKey: reply.stream) == events.number
+                guard
+                    bytes(reply.stream) < limits.streamBytes * (isShared ? limits.sharingFactor : 1)
+                else { throw Violation(description: "\(reply) although the stream is full") }
             }
             unread[reply.stream]?.append(reply)
         }

@@ -233,6 +233,18 @@ import Testing
         )
     }
 
+    @Test func `a full stream takes the same events for more watchers, up to a limit`() throws {
+        var limits = WatchHub.Limits()
+        limits.streamBytes = 50
+        limits.sharingFactor = 4
+        var world = try World(limits: limits)
+        for _ in 0..<4 { world.watch("a") }
+        _ = world.replies()
+        world.hub.queued(0, on: world.stream)
+        world.put("a", "a")
+        #expect(world.replies() == ["3 @2: put a 2.0", "2 @2: put a 2.0", "1 @2: put a 2.0"])
+    }
+
     @Test func `a slow watch that a compaction overtakes is ended when it has room`() throws {
         var limits = WatchHub.Limits()
         limits.streamBytes = 100

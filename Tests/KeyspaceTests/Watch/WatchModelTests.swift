@@ -63,7 +63,7 @@ import Testing
             case 32: restore()
             default: if let stream = anyStream { try read(stream, random.below(12)) }
             }
-            try clients.send(hub.takeReplies(), limit: limits.streamBytes)
+            try clients.send(hub.takeReplies(), limits: limits)
         }
 
         private var anyStream: WatchStreamID? {
@@ -149,7 +149,7 @@ import Testing
         mutating func finish() throws {
             repeat {
                 hub.catchUp(driver.keyspace)
-                try clients.send(hub.takeReplies(), limit: limits.streamBytes)
+                try clients.send(hub.takeReplies(), limits: limits)
                 for stream in streams { try read(stream, .max) }
             } while hub.isBehind
             try clients.expectComplete(model)
