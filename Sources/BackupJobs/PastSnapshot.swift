@@ -166,6 +166,7 @@ package struct PastSnapshot {
                     if let text { tell(text) }
                 }
             }
+            try onDisk { () throws(DiskError) in try file.sync() }
             guard let target else { return }
             let tools = try SnapshotReader(memberBinary: memberBinary)
             try await target.apply(to: path, series, spec, in: work, on: disk, tools) { tell($0) }

@@ -126,6 +126,8 @@ package struct RestoreJob: Sendable {
         let name = "snapshot-\(prepared.tried.fileName).db"
         let path = "\(place.path)/\(name)"
         var expected: UInt32?
+        var unsynced: (any DiskFile)?
+        defer { unsynced?.close() }
         switch source {
         case .nothing: return
         case .data(let data):
@@ -142,7 +144,9 @@ package struct RestoreJob: Sendable {
             prepared.source = "backup \(backup.name)"
             prepared.backup = backup.name
             prepared.asOf = backup.time
-            prepared.hasHash = try fetch(backup, series, spec, to: path)
+            let target = try open(path, .create)
+            unsynced = target
+            prepared.hasHash = try fetch(backup, series, spec, to: target)
             expected = backup.hash
         }
         place.tell("checking \(prepared.source)")
@@ -153,6 +157,10 @@ package struct RestoreJob: Sendable {
                 "\(prepared.source) does not match the hash in its manifest"
             )
         }
+        // After the check, during which the disk has been writing.
+        try onDisk { [unsynced] () throws(DiskError) in try unsynced?.sync() }
+        unsynced?.close()
+        unsynced = nil
         if case .backup(let backup, let series, let spec, let target?) = source {
             let work = place.path + "/work"
             try await target.apply(to: path, series, spec, in: work, on: cluster.disk, snapshots) {
@@ -235,15 +243,13 @@ package struct RestoreJob: Sendable {
         try onDisk { () throws(DiskError) in try cluster.disk.open(path, mode) }
     }
 
-    /// Fetches a backup from its store. Returns whether the snapshot has its checksum.
+    /// Fetches a backup from its store, unsynced. Returns whether the snapshot has its checksum.
     private func fetch(
         _ backup: Backup,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,
-        to path: String
+        to target: any DiskFile
     ) throws(OperatorError) -> Bool {
-        let target = try open(path, .create)
-        defer { target.close() }
         let ring = try spec.keyRing()
         try onDisk { () throws(DiskError) in try checkRoom(toCome: 2 * backup.snapshot.size) }
         do throws(OperatorError) {

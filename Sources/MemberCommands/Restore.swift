@@ -252,19 +252,13 @@ struct Restore {
             throw error
         }
         try starting { () throws(StartError) in
-            try Startup.restore(
-                backend,
-                loaded: summary,
-                as: cluster,
-                member: member.id,
-                rewriting: rewriting,
-                on: call.disk,
-                log: log
-            )
+            try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
         }
         if form == .lmdb {
-            try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
+            // The comparison comes first, so that the disk writes in the meantime.
+            data.startWriteback()
             try compare(try? backend.openView(), with: file, upTo: summary.revision)
+            try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
         } else {
             try UpstreamFiles(disk: call.disk, directory: work + "/member")
                 .write(backend, of: cluster)
@@ -274,6 +268,9 @@ struct Restore {
             // The rows were only gathered there.
             backend.close()
             try onDisk { () throws(DiskError) in try call.disk.removeAll(store) }
+        }
+        try starting { () throws(StartError) in
+            try Startup.createRestoredLog(for: member.id, of: cluster, on: call.disk, in: log)
         }
         return summary
     }

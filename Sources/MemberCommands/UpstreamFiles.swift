@@ -22,7 +22,7 @@ import SwiftProtobuf
 /// `raftpb.Snapshot`.
 struct UpstreamFiles {
     let disk: any Disk
-    /// `member`, with the log in it.
+    /// The `member` directory.
     let directory: String
 
     private var snapshots: String { directory + "/snap" }

@@ -39,15 +39,9 @@ import Testing
         let cluster = try Self.cluster()
         let backend = MemoryBackend()
         let summary = try SnapshotFile.load(file, into: backend)
-        try Startup.restore(
-            backend,
-            loaded: summary,
-            as: cluster,
-            member: cluster.members[1].id,
-            rewriting: rewriting,
-            on: disk,
-            log: "/m/wal"
-        )
+        try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
+        let member = cluster.members[1].id
+        try Startup.createRestoredLog(for: member, of: cluster, on: disk, in: "/m/wal")
         return (backend, summary)
     }
 

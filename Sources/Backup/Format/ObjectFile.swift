@@ -82,7 +82,7 @@ package enum ObjectFile {
         package private(set) var taken: Int64 = 0
         private var written: Int64 = 0
 
-        /// - Parameter target: Gets the snapshot; nil: only look.
+        /// - Parameter target: Gets the snapshot, and is not synced. Nil: only verify.
         package init(
             _ expected: (snapshot: Sum, object: Sum),
             isSealed: Bool,
@@ -115,11 +115,7 @@ package enum ObjectFile {
             guard decompressor.isComplete, written == expected.snapshot.size,
                 hexadecimal(snapshotHash.finalize()) == expected.snapshot.sha256
             else { throw StoreError(.damaged, "the content does not match its checksum") }
-            do throws(DiskError) {
-                try target?.sync()
-            } catch {
-                throw StoreError(error)
-            }
+            target?.startWriteback()
         }
 
         private mutating func unpack(_ packed: [UInt8]) throws(StoreError) {

@@ -33,20 +33,16 @@ extension Startup {
         }
     }
 
-    /// Gives an empty directory's rows, just loaded from a snapshot, to a member of a new cluster,
-    /// and writes the log that goes with them: as if the cluster had been founded with these rows.
+    /// Rewrites the rows loaded from a snapshot as if a new cluster had been founded with them.
     /// All its first members are to be restored from the same file with the same arguments.
     ///
     /// Nothing of the former cluster's members, removed members, alarms and version stays. Leases
-    /// and users do. Durable when it returns; a crash before leaves a directory to be thrown away.
+    /// and users do. A crash before `createRestoredLog` leaves a directory to be thrown away.
     package static func restore(
         _ backend: any Backend,
         loaded summary: SnapshotSummary,
         as cluster: InitialCluster,
-        member: MemberID,
-        rewriting: Rewriting,
-        on disk: any Disk,
-        log directory: String
+        rewriting: Rewriting
     ) throws(StartError) {
         var batch = WriteBatch(number: 1)
         if rewriting.bumpRevision > 0 {
@@ -76,6 +72,17 @@ extension Startup {
         } catch {
             throw .backend(error)
         }
+    }
+
+    /// Writes the WAL that goes with a restored backend. Durable when it returns.
+    package static func createRestoredLog(
+        for member: MemberID,
+        of cluster: InitialCluster,
+        on disk: any Disk,
+        in directory: String
+    ) throws(StartError) {
+        let state = cluster.bootstrapState
+        let membership = Membership(members: cluster.members)
         do throws(WALError) {
             let wal = try WAL.create(
                 on: disk,
