@@ -192,7 +192,7 @@ import Testing
             "what was ordered down stays down (14)",
             "forgetsSync",
             in: 400,
-            from: 245,
+            from: 276,
             ignoring: ["no step is repeated with effect (17)"]
         ),
         find(
