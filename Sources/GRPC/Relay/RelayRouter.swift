@@ -87,7 +87,7 @@ package final class RelayRouter: GRPCRouter {
                 guard let forwarded = calls[slot] else { continue }
                 forwarded.receivedBytes += message.size
                 if let unary = forwarded.call as? UnaryCall {
-                    unary.respond(message.joined)
+                    unary.respond(message)
                 } else {
                     (forwarded.call as? ServerStream)?.send(message)
                 }

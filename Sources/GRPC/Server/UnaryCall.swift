@@ -35,8 +35,11 @@ package final class UnaryCall: ServerCall {
 
     /// Answers with a message and status OK.
     package func respond(_ message: ByteBuffer, trailers: Metadata = [:]) {
+        respond(OutgoingMessage(message), trailers: trailers)
+    }
+
+    package func respond(_ message: OutgoingMessage, trailers: Metadata = [:]) {
         guard !isOver else { return }
-        let message = OutgoingMessage(message)
         metrics?.sent(message)
         guard let connection else {
             local?.enqueue(message)

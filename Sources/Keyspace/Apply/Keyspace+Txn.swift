@@ -9,6 +9,22 @@ extension Keyspace {
         return try perform(request, &transaction)
     }
 
+    /// Evaluates the comparisons of a read-only transaction, and returns the ranges of the chosen
+    /// branch. Each names its revision, so that they can be read after further writes.
+    package func ranges(
+        of request: TxnRequest
+    ) throws(EtcdError) -> (succeeded: Bool, ranges: [RangeRequest]) {
+        guard request.isReadOnly else { fatalError("write transaction on the read-only path") }
+        counters.transactions += 1
+        let choice = choose(request)
+        try check(request, choice)
+        var ranges = request.branch(choice.succeeded).map(\.requestRange)
+        for position in ranges.indices where ranges[position].revision <= 0 {
+            ranges[position].revision = revision
+        }
+        return (choice.succeeded, ranges)
+    }
+
     /// Runs a transaction. All comparisons, those of nested transactions too, look at the state
     /// before it, and the whole chosen branch is checked before the first write.
     func perform(

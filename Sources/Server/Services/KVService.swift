@@ -37,7 +37,7 @@ final class KVService {
         else { return }
         behindBarrier(isNeeded: !request.serializable, reply) {
             guard request.rangeEnd.isEmpty else {
-                return RangeReading(request, self.calls, self.rangeThreads, call, reply).begin()
+                return self.read(.range(request), call) { reply(.failure($0)) }
             }
             do throws(EtcdError) {
                 try self.getSingleKey(request, call)
@@ -107,6 +107,12 @@ final class KVService {
             )
         else { return }
         if request.isReadOnly {
+            let operations = request.success + request.failure
+            if operations.contains(where: { !$0.requestRange.rangeEnd.isEmpty }) {
+                return behindBarrier(isNeeded: !request.isSerializable, reply) {
+                    self.read(.transaction(request), call) { reply(.failure($0)) }
+                }
+            }
             return barrier(isNeeded: !request.isSerializable, reply) { () throws(EtcdError) in
                 let reader = try self.calls.auth.reader(of: call)
                 try self.member.keyspace.authorize(request, by: reader)
@@ -144,6 +150,14 @@ final class KVService {
     }
 
     // MARK: Reading
+
+    private func read(
+        _ request: RangeReading.Request,
+        _ call: ServerCall,
+        fail: @escaping (EtcdError) -> Void
+    ) {
+        RangeReading(request, calls, rangeThreads, call, fail: fail).begin()
+    }
 
     /// Whether a request is well-formed; if not, it has been answered.
     private func passes<Response>(

@@ -17,11 +17,12 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
     private let expectedRecords: Int
     private var message: RangeMessage
 
-    /// - Parameter header: Its revision is ignored.
+    /// - Parameter header: Without a revision, it gets the one at which the walk began.
     package init(_ records: RangeRecords, header: ResponseHeader) {
         self.records = records
         expectedRecords = records.expectedRecords
-        message = RangeMessage(header, revision: records.current)
+        let revision = header.revision == 0 ? records.current : header.revision
+        message = RangeMessage(header, revision: revision)
     }
 
     /// Encodes about `bytes` of records; nil if more are left.

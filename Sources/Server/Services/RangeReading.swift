@@ -4,30 +4,38 @@ import Keyspace
 import Member
 import NIOCore
 
-/// Answers one range as of the revision at its start. The member's loop walks the index in slices
-/// and reads the first records; `RangeThreads` reads the others.
+/// Answers a range, or the ranges of a read-only transaction, as of the revision at the start. The
+/// member's loop walks the index in slices and reads the first records; `RangeThreads` reads the
+/// others.
 final class RangeReading {
-    private let request: RangeRequest
+    enum Request {
+        case range(RangeRequest)
+        case transaction(TxnRequest)
+    }
+
+    private let request: Request
     private let calls: ServiceCalls
     private let threads: RangeThreads
     private let call: ServerCall
     private var reader = AuthIdentity.anonymous
-    private let reply: ServiceCalls.Reply<RangeResponse>
+    private let fail: (EtcdError) -> Void
     private var walk: RangeWalk?
     private var keyspace: Keyspace
+    /// Nil for a plain range.
+    private var transaction: TxnEncoder?
 
     init(
-        _ request: RangeRequest,
+        _ request: Request,
         _ calls: ServiceCalls,
         _ threads: RangeThreads,
         _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<RangeResponse>
+        fail: @escaping (EtcdError) -> Void
     ) {
         self.request = request
         self.calls = calls
         self.threads = threads
         self.call = call
-        self.reply = reply
+        self.fail = fail
         keyspace = calls.member.keyspace
     }
 
@@ -35,11 +43,20 @@ final class RangeReading {
         do throws(EtcdError) {
             keyspace = calls.member.keyspace
             reader = try calls.auth.reader(of: call)
-            try keyspace.authorize(request, by: reader)
-            walk = try RangeWalk(request, keyspace)
+            walk = nil
+            switch request {
+            case .range(let range):
+                try keyspace.authorize(range, by: reader)
+                walk = try RangeWalk(range, keyspace)
+            case .transaction(let txn):
+                try keyspace.authorize(txn, by: reader)
+                let (succeeded, ranges) = try keyspace.ranges(of: txn)
+                let header = calls.header(revision: keyspace.revision)
+                transaction = TxnEncoder(header: header, succeeded: succeeded, ranges: ranges)
+            }
             continueWalk()
         } catch {
-            reply(.failure(error))
+            fail(error)
         }
     }
 
@@ -49,17 +66,27 @@ final class RangeReading {
         // A snapshot has taken the place of the keyspace: it is at least as new.
         guard keyspace === calls.member.keyspace else { return begin() }
         do throws(EtcdError) {
+            if walk == nil, let transaction {
+                guard let range = transaction.nextRange else { return send(transaction.message) }
+                walk = try RangeWalk(range, keyspace)
+            }
             guard let records = try walk?.step(keyspace, keys: MemberLoop.keysPerSlice) else {
                 return calls.loop.perform { self.continueWalk() }
             }
             walk = nil
-            let encoder = RangeEncoder(records, header: calls.bareHeader)
+            let encoder = RangeEncoder(
+                records,
+                header: transaction?.rangeHeader ?? calls.bareHeader
+            )
             if let outcome = encoder.start(keyspace, bytes: RangeThreads.bytesOnLoop) {
                 return respond(outcome)
             }
             threads.acquire { self.calls.loop.perform { self.handOver(encoder) } }
         } catch {
-            reply(.failure(error))
+            // A compaction has passed the transaction's revision. If it has also passed one that
+            // the client asked for, the next start fails.
+            guard case .compacted = error, transaction != nil else { return fail(error) }
+            calls.loop.perform { self.begin() }
         }
     }
 
@@ -76,18 +103,24 @@ final class RangeReading {
             self.threads.release()
             switch result {
             case .success(let outcome): self.respond(outcome)
-            case .failure(let error): self.reply(.failure(error))
+            case .failure(let error): self.fail(error)
             }
         }
     }
 
     private func respond(_ outcome: RangeEncoder.Outcome) {
         guard case .message(let message) = outcome else { return calls.failAsTooLarge(call) }
+        guard let transaction else { return send(OutgoingMessage(message)) }
+        guard transaction.add(message) else { return calls.failAsTooLarge(call) }
+        calls.loop.perform { self.continueWalk() }
+    }
+
+    private func send(_ message: OutgoingMessage) {
         do throws(EtcdError) {
             try calls.member.keyspace.auth.checkUnchanged(since: reader)
             calls.respond(to: call, encoded: message)
         } catch {
-            reply(.failure(error))
+            fail(error)
         }
     }
 }
