@@ -23,7 +23,346 @@ let arguments: Target.Dependency = .product(
     package: "swift-argument-parser"
 )
 
-// An arrow of Sources/Docs.docc/Architecture.md is a dependency here; TidyTests compares the two.
+/// The executables.
+let programs: [Target] = [
+    .target(name: "BuildCommit", plugins: ["RecordCommit"]),
+    .executableTarget(name: "etcd-member", dependencies: ["Server", "MemberCommands"]),
+    .executableTarget(
+        name: "etcd-operator",
+        dependencies: [
+            "Operator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning", "YAML",
+            "Storage", "Backup", "Agent", "KubernetesAPI", "KubernetesRuntime", "MutualTLS",
+            "Credentials", "BuildCommit", arguments, logging,
+        ]
+    ),
+    .plugin(name: "RecordCommit", capability: .buildTool()),
+    .executableTarget(
+        name: "simulate",
+        dependencies: ["Simulator", "Chance", "Raft", "SimulationKit", arguments]
+    ),
+]
+
+/// `etcd-member`: an etcd-compatible Raft store.
+let store: [Target] = [
+    .target(
+        name: "Keyspace",
+        dependencies: ["EtcdProto", "Checksum", "ProtobufWire", "Hex", protobuf]
+    ),
+    .target(name: "LMDBStore", dependencies: ["Keyspace", "CLMDB"]),
+    .target(
+        name: "Member",
+        dependencies: [
+            "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", "ProtobufWire", "Hex",
+            protobuf, logging, "Cryptography",
+        ]
+    ),
+    .target(
+        name: "MemberCommands",
+        dependencies: [
+            "Server", "Member", "Raft", "Storage", "Keyspace", "LMDBStore", "EtcdProto",
+            "Checksum", "Hex", protobuf, nioCore, logging,
+        ]
+    ),
+    .target(name: "Raft", dependencies: ["ProtobufWire"]),
+    .target(
+        name: "Server",
+        dependencies: [
+            "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
+            "ProtobufWire", "EditDistance", "CBcrypt", "PKI", "TLS", "YAML", "Prometheus",
+            "CTLS", protobuf, nioCore, nioPosix, nioHTTP1, logging, "Cryptography",
+        ]
+    ),
+    .target(
+        name: "Storage",
+        dependencies: ["Raft", "Checksum", "ProtobufWire", "Hex", "CLinux"]
+    ),
+]
+
+/// The part of the operator that is the same on every runtime.
+let control: [Target] = [
+    .target(name: "ClusterAPI", dependencies: ["EditDistance"]),
+    .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
+    .target(
+        name: "Credentials",
+        dependencies: ["ClusterAPI", "Controller", "Hex", "PKI", "Planning", "Cryptography"]
+    ),
+    .target(
+        name: "MemberClient",
+        dependencies: [
+            "Controller", "Planning", "EtcdClient", "EtcdProto", "GRPC", "TLS", nioCore,
+            nioPosix,
+        ]
+    ),
+    .target(name: "Planning", dependencies: ["ClusterAPI", "Cryptography"]),
+    .target(name: "StatusPage", dependencies: ["ClusterAPI"]),
+]
+
+/// Backup formats and stores, and the jobs that take and restore backups.
+let backups: [Target] = [
+    .target(
+        name: "Backup",
+        dependencies: [
+            "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", "CZlib", "Hex",
+            protobuf, "Cryptography",
+        ]
+    ),
+    .target(
+        name: "BackupJobs",
+        dependencies: [
+            "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient",
+            "EtcdProto", "Storage", "Backup", "CLinux", "Hex", protobuf, nioCore, nioPosix,
+            "Cryptography",
+        ]
+    ),
+]
+
+/// Members as processes and directories of one machine.
+let local: [Target] = [
+    .target(
+        name: "Machine",
+        dependencies: [
+            "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient", "Storage",
+            "Backup", "Checksum", "CLinux", "Hex", "Credentials", "PKI", "TLS", nioCore,
+            nioPosix, "Cryptography",
+        ]
+    ),
+    .target(
+        name: "Operator",
+        dependencies: [
+            "Planning", "ClusterAPI", "YAML", "EtcdClient", "Storage", "CLinux", "Checksum",
+            "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "Prometheus",
+            "StatusPage", "Cryptography", nioCore, nioPosix, nioHTTP1, logging,
+        ]
+    ),
+]
+
+/// Members as Pods and PVCs.
+let kubernetes: [Target] = [
+    .target(
+        name: "Agent",
+        dependencies: [
+            "Operator", "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI",
+            "Storage", "HTTPClient", "MutualTLS", "Hex", "BackupJobs", "Credentials",
+            "EtcdClient", "EtcdProto", "GRPC", "TLS", nioPosix, logging, "Cryptography",
+            nioCore,
+        ]
+    ),
+    .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
+    .target(
+        name: "KubernetesRuntime",
+        dependencies: [
+            "Agent", "ClusterAPI", "Controller", "Hex", "KubernetesAPI", "Machine",
+            "MemberClient", "PKI", "Planning", "Credentials", "EtcdClient", "Operator", "TLS",
+            "Cryptography", "StatusPage", logging, nioPosix,
+        ]
+    ),
+    .target(name: "MutualTLS", dependencies: ["CTLS"]),
+]
+
+/// General-purpose code that knows nothing of the operator or the member.
+let libraries: [Target] = [
+    .target(name: "Checksum", dependencies: ["CChecksum"]),
+    .target(name: "Cryptography", dependencies: ["CCryptography"]),
+    .target(name: "EditDistance"),
+    .target(
+        name: "EtcdClient",
+        dependencies: ["GRPC", "EtcdProto", "TLS", protobuf, nioCore]
+    ),
+    .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
+    .target(
+        name: "GRPC",
+        dependencies: ["CNGHTTP2", "CZlib", "TLS", "Prometheus", nioCore, nioPosix]
+    ),
+    .target(name: "Hex"),
+    .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
+    .target(name: "PKI", dependencies: ["CTLS"]),
+    .target(name: "Prometheus"),
+    .target(name: "ProtobufWire"),
+    .target(name: "TLS", dependencies: ["CTLS", nioCore]),
+    .target(name: "YAML", dependencies: ["CLibYAML"]),
+]
+
+/// System libraries, and the C glue that Swift needs to call them.
+let cTargets: [Target] = [
+    .target(name: "CBcrypt", linkerSettings: [.linkedLibrary("crypt")]),
+    .target(name: "CChecksum"),
+    .target(name: "CCryptography", linkerSettings: [.linkedLibrary("crypto")]),
+    .systemLibrary(
+        name: "CLibCurl",
+        pkgConfig: "libcurl",
+        providers: [.apt(["libcurl4-openssl-dev"])]
+    ),
+    .systemLibrary(
+        name: "CLibYAML",
+        pkgConfig: "yaml-0.1",
+        providers: [.apt(["libyaml-dev"])]
+    ),
+    .target(name: "CLinux"),
+    .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
+    .systemLibrary(
+        name: "CNGHTTP2",
+        pkgConfig: "libnghttp2",
+        providers: [.apt(["libnghttp2-dev"])]
+    ),
+    .target(name: "CTLS", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
+    .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+    .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
+]
+
+/// Simulators and test doubles, which `etcd-member` and `etcd-operator` do not link.
+let simulation: [Target] = [
+    .target(name: "Chance"),
+    .target(name: "KeyspaceDoubles", dependencies: ["Keyspace"]),
+    .target(
+        name: "KubernetesSimulator",
+        dependencies: [
+            "Agent", "Chance", "ClusterAPI", "Controller", "KubernetesAPI", "KubernetesRuntime",
+            "Machine", "OperatorSimulator", "Planning", "SimulationKit", "Storage",
+            "StorageDoubles", logging,
+        ]
+    ),
+    .target(
+        name: "OperatorSimulator",
+        dependencies: [
+            "SimulationKit", "Chance", "Operator", "Planning", "ClusterAPI", "Raft", "Storage",
+            "EtcdProto", "StorageDoubles", "BackupJobs", "Controller", "Machine", protobuf,
+            logging,
+        ]
+    ),
+    .target(name: "SimulationKit", dependencies: ["Chance", "Raft"]),
+    .target(
+        name: "Simulator",
+        dependencies: [
+            "SimulationKit", "StoreSimulator", "OperatorSimulator", "Chance",
+            "KubernetesSimulator",
+        ]
+    ),
+    .target(name: "StorageDoubles", dependencies: ["Storage"]),
+    .target(
+        name: "StoreSimulator",
+        dependencies: [
+            "SimulationKit", "Chance", "Member", "Raft", "Storage", "Keyspace", "EtcdProto",
+            "StorageDoubles", "KeyspaceDoubles", protobuf, logging,
+        ]
+    ),
+]
+
+let tests: [Target] = [
+    .target(name: "TestKit", dependencies: ["Chance"], path: "Tests/TestKit"),
+    .testTarget(name: "TidyTests", dependencies: ["TestKit"]),
+    .testTarget(
+        name: "RaftTests",
+        dependencies: ["Raft", "EtcdProto", "TestKit", protobuf],
+        exclude: ["Testdata"]
+    ),
+    .testTarget(name: "YAMLTests", dependencies: ["YAML", "TestKit"], exclude: ["Testdata"]),
+    .testTarget(
+        name: "ClusterAPITests",
+        dependencies: ["ClusterAPI", "YAML", "TestKit"],
+        exclude: ["Testdata"]
+    ),
+    .testTarget(
+        name: "StorageTests",
+        dependencies: ["Storage", "Raft", "Checksum", "TestKit", "StorageDoubles"]
+    ),
+    .testTarget(
+        name: "GRPCTests",
+        dependencies: [
+            "GRPC", "EtcdClient", "CNGHTTP2", "TestKit", "EtcdProto", "PKI", "TLS", nioCore,
+            nioPosix, protobuf,
+        ]
+    ),
+    .testTarget(
+        name: "KeyspaceTests",
+        dependencies: [
+            "Keyspace", "EtcdProto", "TestKit", "LMDBStore", "KeyspaceDoubles", protobuf,
+        ],
+        exclude: ["Testdata"]
+    ),
+    .testTarget(name: "PlanningTests", dependencies: ["Planning", "ClusterAPI", "TestKit"]),
+    .testTarget(
+        name: "BackupTests",
+        dependencies: [
+            "Backup", "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "TestKit",
+            "StorageDoubles", "Cryptography", "Hex", nioCore, nioPosix, nioHTTP1, protobuf,
+        ],
+        exclude: ["Testdata"]
+    ),
+    .testTarget(
+        name: "MemberTests",
+        dependencies: [
+            "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "TestKit", "LMDBStore",
+            "StorageDoubles", "KeyspaceDoubles", "SimulationKit", "StoreSimulator", logging,
+            protobuf,
+        ]
+    ),
+    .testTarget(
+        name: "SimulatorTests",
+        dependencies: [
+            "Simulator", "Chance", "TestKit", "simulate", "SimulationKit", "StoreSimulator",
+        ]
+    ),
+    .testTarget(
+        name: "ServerTests",
+        dependencies: [
+            "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
+            "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", "StorageDoubles",
+            "KeyspaceDoubles", "PKI", "TLS", "Prometheus", protobuf, nioCore, nioPosix,
+            nioHTTP1, logging, "Cryptography",
+        ]
+    ),
+    .testTarget(
+        name: "OperatorTests",
+        dependencies: [
+            "Operator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft", "GRPC",
+            "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
+            "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "PKI",
+            "StatusPage", logging, nioCore, nioPosix, protobuf,
+        ]
+    ),
+    .testTarget(
+        name: "KubernetesTests",
+        dependencies: [
+            "KubernetesAPI", "HTTPClient", "ClusterAPI", "TestKit", "Agent", "Controller",
+            "EtcdClient", "EtcdProto", "KubernetesRuntime", "Machine", "MutualTLS", "PKI",
+            "Planning", "Storage", "StorageDoubles", "Credentials", "GRPC", "MemberClient",
+            "Operator", "TLS", logging, nioCore, nioPosix, nioHTTP1, protobuf,
+        ]
+    ),
+    .testTarget(
+        name: "ConformanceTests",
+        dependencies: [
+            "GRPC", "EtcdProto", "TestKit", "etcd-member", "HTTPClient", nioCore, nioPosix,
+            protobuf,
+        ],
+        exclude: ["Testdata"]
+    ),
+    .testTarget(
+        name: "EndToEndTests",
+        dependencies: [
+            "TestKit", "EtcdClient", "EtcdProto", "Keyspace", "Member", "Storage",
+            "etcd-member", "etcd-operator", "PKI", "TLS", nioCore, nioPosix, protobuf,
+        ],
+        exclude: ["Testdata"]
+    ),
+]
+
+/// The folders of Sources. `LayerTests` has the rules for dependencies between them.
+let folders: KeyValuePairs<String, [Target]> = [
+    "Programs": programs,
+    "Store": store,
+    "Control": control,
+    "Backups": backups,
+    "Local": local,
+    "Kubernetes": kubernetes,
+    "Libraries": libraries,
+    "C": cTargets,
+    "Simulation": simulation,
+]
+for (folder, targets) in folders {
+    for target in targets { target.path = "Sources/\(folder)/\(target.name)" }
+}
+
 let package = Package(
     name: "etcd-operator",
     products: [
@@ -37,306 +376,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
     ],
-    targets: [
-        // Level 0: values in, values out.
-        .target(name: "Chance"),
-        .target(name: "CChecksum"),
-        .target(name: "Checksum", dependencies: ["CChecksum"]),
-        .target(name: "CCryptography", linkerSettings: [.linkedLibrary("crypto")]),
-        .target(name: "Cryptography", dependencies: ["CCryptography"]),
-        .target(name: "EditDistance"),
-        .target(name: "Hex"),
-        .target(name: "Prometheus"),
-        .target(name: "ProtobufWire"),
-        .target(name: "Raft", dependencies: ["ProtobufWire"]),
-        .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
-        .target(name: "ClusterAPI", dependencies: ["EditDistance"]),
-        .systemLibrary(
-            name: "CLibYAML",
-            pkgConfig: "yaml-0.1",
-            providers: [.apt(["libyaml-dev"])]
-        ),
-        .target(name: "YAML", dependencies: ["CLibYAML"]),
-        .target(name: "CLinux"),
-        .target(name: "CBcrypt", linkerSettings: [.linkedLibrary("crypt")]),
-        .target(name: "CTLS", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
-        .target(name: "PKI", dependencies: ["CTLS"]),
-        .target(name: "TLS", dependencies: ["CTLS", nioCore]),
-        .target(name: "MutualTLS", dependencies: ["CTLS"]),
-        .systemLibrary(
-            name: "CLibCurl",
-            pkgConfig: "libcurl",
-            providers: [.apt(["libcurl4-openssl-dev"])]
-        ),
-        .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
-
-        // Level 1: bytes, frames, decisions.
-        .target(
-            name: "Storage",
-            dependencies: ["Raft", "Checksum", "ProtobufWire", "Hex", "CLinux"]
-        ),
-        .systemLibrary(
-            name: "CNGHTTP2",
-            pkgConfig: "libnghttp2",
-            providers: [.apt(["libnghttp2-dev"])]
-        ),
-        .target(
-            name: "GRPC",
-            dependencies: ["CNGHTTP2", "CZlib", "TLS", "Prometheus", nioCore, nioPosix]
-        ),
-        .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
-        .target(
-            name: "Keyspace",
-            dependencies: ["EtcdProto", "Checksum", "ProtobufWire", "Hex", protobuf]
-        ),
-        .target(name: "StatusPage", dependencies: ["ClusterAPI"]),
-        .target(name: "Planning", dependencies: ["ClusterAPI", "Cryptography"]),
-        .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
-        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
-
-        // Level 2: one replica; one client.
-        .target(name: "LMDBStore", dependencies: ["Keyspace", "CLMDB"]),
-        .target(
-            name: "Member",
-            dependencies: [
-                "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", "ProtobufWire", "Hex",
-                protobuf, logging, "Cryptography",
-            ]
-        ),
-        .target(
-            name: "EtcdClient",
-            dependencies: ["GRPC", "EtcdProto", "TLS", protobuf, nioCore]
-        ),
-        .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
-        .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
-        .target(
-            name: "Credentials",
-            dependencies: ["ClusterAPI", "Controller", "Hex", "PKI", "Planning", "Cryptography"]
-        ),
-        .target(
-            name: "Backup",
-            dependencies: [
-                "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", "CZlib", "Hex",
-                protobuf, "Cryptography",
-            ]
-        ),
-
-        // Level 3: sockets, processes, files.
-        .target(
-            name: "Server",
-            dependencies: [
-                "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
-                "ProtobufWire", "EditDistance", "CBcrypt", "PKI", "TLS", "YAML", "Prometheus",
-                "CTLS", protobuf, nioCore, nioPosix, nioHTTP1, logging, "Cryptography",
-            ]
-        ),
-        .target(
-            name: "MemberCommands",
-            dependencies: [
-                "Server", "Member", "Raft", "Storage", "Keyspace", "LMDBStore", "EtcdProto",
-                "Checksum", "Hex", protobuf, nioCore, logging,
-            ]
-        ),
-        .target(
-            name: "MemberClient",
-            dependencies: [
-                "Controller", "Planning", "EtcdClient", "EtcdProto", "GRPC", "TLS", nioCore,
-                nioPosix,
-            ]
-        ),
-        .target(
-            name: "Machine",
-            dependencies: [
-                "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient", "Storage",
-                "Backup", "Checksum", "CLinux", "Hex", "Credentials", "PKI", "TLS", nioCore,
-                nioPosix, "Cryptography",
-            ]
-        ),
-        .target(
-            name: "BackupJobs",
-            dependencies: [
-                "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient",
-                "EtcdProto", "Storage", "Backup", "CLinux", "Hex", protobuf, nioCore, nioPosix,
-                "Cryptography",
-            ]
-        ),
-        .target(
-            name: "Operator",
-            dependencies: [
-                "Planning", "ClusterAPI", "YAML", "EtcdClient", "Storage", "CLinux", "Checksum",
-                "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "Prometheus",
-                "StatusPage", "Cryptography", nioCore, nioPosix, nioHTTP1, logging,
-            ]
-        ),
-        .target(
-            name: "Agent",
-            dependencies: [
-                "Operator", "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI",
-                "Storage", "HTTPClient", "MutualTLS", "Hex", "BackupJobs", "Credentials",
-                "EtcdClient", "EtcdProto", "GRPC", "TLS", nioPosix, logging, "Cryptography",
-                nioCore,
-            ]
-        ),
-
-        // Test doubles and simulators, which `etcd-member` and `etcd-operator` do not link.
-        .target(name: "StorageDoubles", dependencies: ["Storage"]),
-        .target(name: "KeyspaceDoubles", dependencies: ["Keyspace"]),
-        .target(name: "SimulationKit", dependencies: ["Chance", "Raft"]),
-        .target(
-            name: "StoreSimulator",
-            dependencies: [
-                "SimulationKit", "Chance", "Member", "Raft", "Storage", "Keyspace", "EtcdProto",
-                "StorageDoubles", "KeyspaceDoubles", protobuf, logging,
-            ]
-        ),
-        .target(
-            name: "OperatorSimulator",
-            dependencies: [
-                "SimulationKit", "Chance", "Operator", "Planning", "ClusterAPI", "Raft", "Storage",
-                "EtcdProto", "StorageDoubles", "BackupJobs", "Controller", "Machine", protobuf,
-                logging,
-            ]
-        ),
-        .target(
-            name: "KubernetesSimulator",
-            dependencies: [
-                "Agent", "Chance", "ClusterAPI", "Controller", "KubernetesAPI", "KubernetesRuntime",
-                "Machine", "OperatorSimulator", "Planning", "SimulationKit", "Storage",
-                "StorageDoubles", logging,
-            ]
-        ),
-        .target(
-            name: "Simulator",
-            dependencies: [
-                "SimulationKit", "StoreSimulator", "OperatorSimulator", "Chance",
-                "KubernetesSimulator",
-            ]
-        ),
-        .target(
-            name: "KubernetesRuntime",
-            dependencies: [
-                "Agent", "ClusterAPI", "Controller", "Hex", "KubernetesAPI", "Machine",
-                "MemberClient", "PKI", "Planning", "Credentials", "EtcdClient", "Operator", "TLS",
-                "Cryptography", "StatusPage", logging, nioPosix,
-            ]
-        ),
-
-        // Level 4: programs.
-        .plugin(name: "RecordCommit", capability: .buildTool(), path: "Sources/RecordCommit"),
-        .target(name: "BuildCommit", plugins: ["RecordCommit"]),
-        .executableTarget(name: "etcd-member", dependencies: ["Server", "MemberCommands"]),
-        .executableTarget(
-            name: "etcd-operator",
-            dependencies: [
-                "Operator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning", "YAML",
-                "Storage", "Backup", "Agent", "KubernetesAPI", "KubernetesRuntime", "MutualTLS",
-                "Credentials", "BuildCommit", arguments, logging,
-            ]
-        ),
-        .executableTarget(
-            name: "simulate",
-            dependencies: ["Simulator", "Chance", "Raft", "SimulationKit", arguments]
-        ),
-
-        // Tests.
-        .target(name: "TestKit", dependencies: ["Chance"], path: "Tests/TestKit"),
-        .testTarget(name: "TidyTests", dependencies: ["TestKit"]),
-        .testTarget(
-            name: "RaftTests",
-            dependencies: ["Raft", "EtcdProto", "TestKit", protobuf],
-            exclude: ["Testdata"]
-        ),
-        .testTarget(name: "YAMLTests", dependencies: ["YAML", "TestKit"], exclude: ["Testdata"]),
-        .testTarget(
-            name: "ClusterAPITests",
-            dependencies: ["ClusterAPI", "YAML", "TestKit"],
-            exclude: ["Testdata"]
-        ),
-        .testTarget(
-            name: "StorageTests",
-            dependencies: ["Storage", "Raft", "Checksum", "TestKit", "StorageDoubles"]
-        ),
-        .testTarget(
-            name: "GRPCTests",
-            dependencies: [
-                "GRPC", "EtcdClient", "CNGHTTP2", "TestKit", "EtcdProto", "PKI", "TLS", nioCore,
-                nioPosix, protobuf,
-            ]
-        ),
-        .testTarget(
-            name: "KeyspaceTests",
-            dependencies: [
-                "Keyspace", "EtcdProto", "TestKit", "LMDBStore", "KeyspaceDoubles", protobuf,
-            ],
-            exclude: ["Testdata"]
-        ),
-        .testTarget(name: "PlanningTests", dependencies: ["Planning", "ClusterAPI", "TestKit"]),
-        .testTarget(
-            name: "BackupTests",
-            dependencies: [
-                "Backup", "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "TestKit",
-                "StorageDoubles", "Cryptography", "Hex", nioCore, nioPosix, nioHTTP1, protobuf,
-            ],
-            exclude: ["Testdata"]
-        ),
-        .testTarget(
-            name: "MemberTests",
-            dependencies: [
-                "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "TestKit", "LMDBStore",
-                "StorageDoubles", "KeyspaceDoubles", "SimulationKit", "StoreSimulator", logging,
-                protobuf,
-            ]
-        ),
-        .testTarget(
-            name: "SimulatorTests",
-            dependencies: [
-                "Simulator", "Chance", "TestKit", "simulate", "SimulationKit", "StoreSimulator",
-            ]
-        ),
-        .testTarget(
-            name: "ServerTests",
-            dependencies: [
-                "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
-                "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", "StorageDoubles",
-                "KeyspaceDoubles", "PKI", "TLS", "Prometheus", protobuf, nioCore, nioPosix,
-                nioHTTP1, logging, "Cryptography",
-            ]
-        ),
-        .testTarget(
-            name: "OperatorTests",
-            dependencies: [
-                "Operator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft", "GRPC",
-                "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
-                "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "PKI",
-                "StatusPage", logging, nioCore, nioPosix, protobuf,
-            ]
-        ),
-        .testTarget(
-            name: "KubernetesTests",
-            dependencies: [
-                "KubernetesAPI", "HTTPClient", "ClusterAPI", "TestKit", "Agent", "Controller",
-                "EtcdClient", "EtcdProto", "KubernetesRuntime", "Machine", "MutualTLS", "PKI",
-                "Planning", "Storage", "StorageDoubles", "Credentials", "GRPC", "MemberClient",
-                "Operator", "TLS", logging, nioCore, nioPosix, nioHTTP1, protobuf,
-            ]
-        ),
-        .testTarget(
-            name: "ConformanceTests",
-            dependencies: [
-                "GRPC", "EtcdProto", "TestKit", "etcd-member", "HTTPClient", nioCore, nioPosix,
-                protobuf,
-            ],
-            exclude: ["Testdata"]
-        ),
-        .testTarget(
-            name: "EndToEndTests",
-            dependencies: [
-                "TestKit", "EtcdClient", "EtcdProto", "Keyspace", "Member", "Storage",
-                "etcd-member", "etcd-operator", "PKI", "TLS", nioCore, nioPosix, protobuf,
-            ],
-            exclude: ["Testdata"]
-        ),
-    ]
+    targets: folders.flatMap(\.value) + tests
 )
 
 /// Tests that work hard themselves, as they compare with models and damage every byte.

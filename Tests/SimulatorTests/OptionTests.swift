@@ -55,7 +55,8 @@ import Testing
     }
 
     @Test func `every declared operator checker can be ignored`() throws {
-        let path = repositoryRoot() + "/Sources/OperatorSimulator/OperatorChecker+Names.swift"
+        let target = "/Sources/Simulation/OperatorSimulator"
+        let path = repositoryRoot() + target + "/OperatorChecker+Names.swift"
         let source = String(decoding: try readFile(path), as: UTF8.self)
         var overrides = Overrides()
         overrides.kind = .operators

@@ -34,9 +34,7 @@ import Testing
         let targets = [
             "Planning", "Controller", "MemberClient", "Machine", "BackupJobs", "Operator",
         ]
-        let files = try targets.flatMap {
-            try SourceTree.files(in: "Sources/\($0)", endingIn: ".swift")
-        }
+        let files = try targets.flatMap(SourceTree.swift(of:))
         for file in files where !file.path.hasSuffix("Step+Kind.swift") {
             for word in file.lines.joined().matches(of: /"([A-Z][a-z][A-Za-z]*)"/).map(\.1)
             where !others.contains(word) {

@@ -27,7 +27,7 @@ import Testing
             "Foundation", "Dispatch", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging",
             "Synchronization",
         ]
-        for file in try SourceTree.files(in: "Sources/\(target)", endingIn: ".swift") {
+        for file in try SourceTree.swift(of: target) {
             #expect(file.imports.filter(banned.contains).isEmpty, "\(file.path)")
         }
     }
@@ -37,7 +37,7 @@ import Testing
         target: String
     ) throws {
         let banned = ["Foundation", "Dispatch", "Glibc", "NIOCore", "NIOPosix", "Synchronization"]
-        for file in try SourceTree.files(in: "Sources/\(target)", endingIn: ".swift") {
+        for file in try SourceTree.swift(of: target) {
             #expect(file.imports.filter(banned.contains).isEmpty, "\(file.path)")
         }
     }
@@ -48,7 +48,7 @@ import Testing
             "async", "await", "Task", "Date", "ContinuousClock", "SuspendingClock", "DispatchQueue",
             "SystemRandomNumberGenerator", "clock_gettime", "Thread",
         ]
-        for file in try SourceTree.files(in: "Sources/\(target)", endingIn: ".swift")
+        for file in try SourceTree.swift(of: target)
         where !PurityTests.withTasks.contains(target) {
             for (number, line) in file.lines.enumerated() {
                 let found = words(line).filter(banned.contains)
@@ -59,7 +59,7 @@ import Testing
 
     @Test(arguments: withoutFoundation)
     func `what a member links imports no Foundation`(target: String) throws {
-        for file in try SourceTree.files(in: "Sources/\(target)", endingIn: ".swift") {
+        for file in try SourceTree.swift(of: target) {
             #expect(!file.imports.contains("Foundation"), "\(file.path)")
         }
     }

@@ -11,12 +11,6 @@ struct SourceFile: Sendable {
         lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
     }
 
-    /// The target whose folder holds the file.
-    var target: String {
-        let parts = path.split(separator: "/")
-        return parts.count > 1 ? String(parts[1]) : ""
-    }
-
     /// The modules that the file imports.
     var imports: [String] {
         lines.compactMap { line in
@@ -44,6 +38,25 @@ enum SourceTree {
 
     static func swift() throws -> [SourceFile] {
         try files(in: "Sources", endingIn: ".swift") + files(in: "Tests", endingIn: ".swift")
+    }
+
+    /// The folder of Sources that holds each target.
+    static let folders: [String: String] = {
+        let sources = "\(repositoryRoot())/Sources"
+        var folders: [String: String] = [:]
+        for folder in fileNames(in: sources) where !folder.contains(".") {
+            for target in fileNames(in: "\(sources)/\(folder)") where !target.hasPrefix(".") {
+                folders[target] = folder
+            }
+        }
+        return folders
+    }()
+
+    static func swift(of target: String) throws -> [SourceFile] {
+        guard let folder = folders[target] else {
+            throw Script.Malformed("Sources has no target \(target)")
+        }
+        return try files(in: "Sources/\(folder)/\(target)", endingIn: ".swift")
     }
 
     private static func paths(below folder: String) -> [String] {
