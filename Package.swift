@@ -30,15 +30,16 @@ let programs: [Target] = [
     .executableTarget(
         name: "etcd-operator",
         dependencies: [
-            "Operator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning", "YAML",
-            "Storage", "Backup", "Agent", "KubernetesAPI", "KubernetesRuntime", "MutualTLS",
+            "MachineOperator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning",
+            "YAML",
+            "Storage", "Backup", "Agent", "KubernetesAPI", "KubernetesRuntime", "AgentServer",
             "Credentials", "BuildCommit", arguments, logging,
         ]
     ),
     .plugin(name: "RecordCommit", capability: .buildTool()),
     .executableTarget(
         name: "simulate",
-        dependencies: ["Simulator", "Chance", "Raft", "SimulationKit", arguments]
+        dependencies: ["Simulator", "SeededRandom", "Raft", "SimulationKit", arguments]
     ),
 ]
 
@@ -87,7 +88,7 @@ let control: [Target] = [
         dependencies: ["ClusterAPI", "Controller", "Hex", "PKI", "Planning", "Cryptography"]
     ),
     .target(
-        name: "MemberClient",
+        name: "EtcdAdmin",
         dependencies: [
             "Controller", "Planning", "EtcdClient", "EtcdProto", "GRPC", "TLS", nioCore,
             nioPosix,
@@ -109,7 +110,7 @@ let backups: [Target] = [
     .target(
         name: "BackupJobs",
         dependencies: [
-            "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient",
+            "Machine", "Controller", "EtcdAdmin", "Planning", "ClusterAPI", "EtcdClient",
             "EtcdProto", "Storage", "Backup", "CLinux", "Hex", protobuf, nioCore, nioPosix,
             "Cryptography",
         ]
@@ -121,16 +122,16 @@ let local: [Target] = [
     .target(
         name: "Machine",
         dependencies: [
-            "Controller", "MemberClient", "Planning", "ClusterAPI", "EtcdClient", "Storage",
+            "Controller", "EtcdAdmin", "Planning", "ClusterAPI", "EtcdClient", "Storage",
             "Backup", "Checksum", "CLinux", "Hex", "Credentials", "PKI", "TLS", nioCore,
             nioPosix, "Cryptography",
         ]
     ),
     .target(
-        name: "Operator",
+        name: "MachineOperator",
         dependencies: [
             "Planning", "ClusterAPI", "YAML", "EtcdClient", "Storage", "CLinux", "Checksum",
-            "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "Prometheus",
+            "BackupJobs", "Controller", "Machine", "EtcdAdmin", "Credentials", "Prometheus",
             "StatusPage", "Cryptography", nioCore, nioPosix, nioHTTP1, logging,
         ]
     ),
@@ -141,8 +142,8 @@ let kubernetes: [Target] = [
     .target(
         name: "Agent",
         dependencies: [
-            "Operator", "Machine", "Controller", "MemberClient", "Planning", "ClusterAPI",
-            "Storage", "HTTPClient", "MutualTLS", "Hex", "BackupJobs", "Credentials",
+            "MachineOperator", "Machine", "Controller", "EtcdAdmin", "Planning", "ClusterAPI",
+            "Storage", "HTTPClient", "AgentServer", "Hex", "BackupJobs", "Credentials",
             "EtcdClient", "EtcdProto", "GRPC", "TLS", nioPosix, logging, "Cryptography",
             nioCore,
         ]
@@ -152,11 +153,11 @@ let kubernetes: [Target] = [
         name: "KubernetesRuntime",
         dependencies: [
             "Agent", "ClusterAPI", "Controller", "Hex", "KubernetesAPI", "Machine",
-            "MemberClient", "PKI", "Planning", "Credentials", "EtcdClient", "Operator", "TLS",
+            "EtcdAdmin", "PKI", "Planning", "Credentials", "EtcdClient", "MachineOperator", "TLS",
             "Cryptography", "StatusPage", logging, nioPosix,
         ]
     ),
-    .target(name: "MutualTLS", dependencies: ["CTLS"]),
+    .target(name: "AgentServer", dependencies: ["CTLS"]),
 ]
 
 /// General-purpose code that knows nothing of the operator or the member.
@@ -211,12 +212,13 @@ let cTargets: [Target] = [
 
 /// Simulators and test doubles, which `etcd-member` and `etcd-operator` do not link.
 let simulation: [Target] = [
-    .target(name: "Chance"),
+    .target(name: "SeededRandom"),
     .target(name: "KeyspaceDoubles", dependencies: ["Keyspace"]),
     .target(
         name: "KubernetesSimulator",
         dependencies: [
-            "Agent", "Chance", "ClusterAPI", "Controller", "KubernetesAPI", "KubernetesRuntime",
+            "Agent", "SeededRandom", "ClusterAPI", "Controller", "KubernetesAPI",
+            "KubernetesRuntime",
             "Machine", "OperatorSimulator", "Planning", "SimulationKit", "Storage",
             "StorageDoubles", logging,
         ]
@@ -224,16 +226,17 @@ let simulation: [Target] = [
     .target(
         name: "OperatorSimulator",
         dependencies: [
-            "SimulationKit", "Chance", "Operator", "Planning", "ClusterAPI", "Raft", "Storage",
+            "SimulationKit", "SeededRandom", "MachineOperator", "Planning", "ClusterAPI", "Raft",
+            "Storage",
             "EtcdProto", "StorageDoubles", "BackupJobs", "Controller", "Machine", protobuf,
             logging,
         ]
     ),
-    .target(name: "SimulationKit", dependencies: ["Chance", "Raft"]),
+    .target(name: "SimulationKit", dependencies: ["SeededRandom", "Raft"]),
     .target(
         name: "Simulator",
         dependencies: [
-            "SimulationKit", "StoreSimulator", "OperatorSimulator", "Chance",
+            "SimulationKit", "StoreSimulator", "OperatorSimulator", "SeededRandom",
             "KubernetesSimulator",
         ]
     ),
@@ -241,14 +244,14 @@ let simulation: [Target] = [
     .target(
         name: "StoreSimulator",
         dependencies: [
-            "SimulationKit", "Chance", "Member", "Raft", "Storage", "Keyspace", "EtcdProto",
+            "SimulationKit", "SeededRandom", "Member", "Raft", "Storage", "Keyspace", "EtcdProto",
             "StorageDoubles", "KeyspaceDoubles", protobuf, logging,
         ]
     ),
 ]
 
 let tests: [Target] = [
-    .target(name: "TestKit", dependencies: ["Chance"], path: "Tests/TestKit"),
+    .target(name: "TestKit", dependencies: ["SeededRandom"], path: "Tests/TestKit"),
     .testTarget(name: "TidyTests", dependencies: ["TestKit"]),
     .testTarget(
         name: "RaftTests",
@@ -299,7 +302,7 @@ let tests: [Target] = [
     .testTarget(
         name: "SimulatorTests",
         dependencies: [
-            "Simulator", "Chance", "TestKit", "simulate", "SimulationKit", "StoreSimulator",
+            "Simulator", "SeededRandom", "TestKit", "simulate", "SimulationKit", "StoreSimulator",
         ]
     ),
     .testTarget(
@@ -314,9 +317,10 @@ let tests: [Target] = [
     .testTarget(
         name: "OperatorTests",
         dependencies: [
-            "Operator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft", "GRPC",
+            "MachineOperator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft",
+            "GRPC",
             "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
-            "BackupJobs", "Controller", "Machine", "MemberClient", "Credentials", "PKI",
+            "BackupJobs", "Controller", "Machine", "EtcdAdmin", "Credentials", "PKI",
             "StatusPage", logging, nioCore, nioPosix, protobuf,
         ]
     ),
@@ -324,9 +328,9 @@ let tests: [Target] = [
         name: "KubernetesTests",
         dependencies: [
             "KubernetesAPI", "HTTPClient", "ClusterAPI", "TestKit", "Agent", "Controller",
-            "EtcdClient", "EtcdProto", "KubernetesRuntime", "Machine", "MutualTLS", "PKI",
-            "Planning", "Storage", "StorageDoubles", "Credentials", "GRPC", "MemberClient",
-            "Operator", "TLS", logging, nioCore, nioPosix, nioHTTP1, protobuf,
+            "EtcdClient", "EtcdProto", "KubernetesRuntime", "Machine", "AgentServer", "PKI",
+            "Planning", "Storage", "StorageDoubles", "Credentials", "GRPC", "EtcdAdmin",
+            "MachineOperator", "TLS", logging, nioCore, nioPosix, nioHTTP1, protobuf,
         ]
     ),
     .testTarget(

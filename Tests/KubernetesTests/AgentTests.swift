@@ -1,9 +1,9 @@
 import Agent
+import AgentServer
 import ClusterAPI
 import Controller
 import Logging
 import Machine
-import MutualTLS
 import PKI
 import Planning
 import Storage

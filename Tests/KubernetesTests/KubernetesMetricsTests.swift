@@ -3,7 +3,7 @@ import HTTPClient
 import KubernetesAPI
 import KubernetesRuntime
 import Logging
-import Operator
+import MachineOperator
 import TestKit
 import Testing
 

@@ -1,5 +1,5 @@
+import AgentServer
 import HTTPClient
-import MutualTLS
 import PKI
 import Synchronization
 import Testing

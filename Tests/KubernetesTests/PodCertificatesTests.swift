@@ -2,9 +2,9 @@ import Agent
 import ClusterAPI
 import Controller
 import Credentials
+import EtcdAdmin
 import KubernetesAPI
 import KubernetesRuntime
-import MemberClient
 import PKI
 import Planning
 import Storage

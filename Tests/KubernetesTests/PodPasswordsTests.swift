@@ -1,9 +1,9 @@
 import ClusterAPI
 import Controller
+import EtcdAdmin
 import EtcdClient
 import KubernetesAPI
 import KubernetesRuntime
-import MemberClient
 import Planning
 import Testing
 

@@ -2,7 +2,7 @@ import ClusterAPI
 import Controller
 import Foundation
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Storage
 import StorageDoubles

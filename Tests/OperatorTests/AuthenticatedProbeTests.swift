@@ -1,8 +1,8 @@
 import Controller
+import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import GRPC
-import MemberClient
 import NIOPosix
 import Planning
 import SwiftProtobuf

@@ -2,9 +2,9 @@ import ClusterAPI
 import Controller
 import Logging
 import Machine
+import MachineOperator
 import NIOCore
 import NIOPosix
-import Operator
 import Planning
 import Storage
 import StorageDoubles

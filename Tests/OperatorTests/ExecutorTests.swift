@@ -1,7 +1,7 @@
 import ClusterAPI
 import Controller
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Storage
 import StorageDoubles

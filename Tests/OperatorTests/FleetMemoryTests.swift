@@ -1,9 +1,9 @@
 import ClusterAPI
 import Controller
-import MemberClient
+import EtcdAdmin
+import MachineOperator
 import NIOCore
 import NIOPosix
-import Operator
 import Planning
 import Testing
 

@@ -1,7 +1,7 @@
 import ClusterAPI
 import Foundation
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import TestKit
 import Testing

@@ -1,8 +1,8 @@
 import ClusterAPI
 import Controller
+import EtcdAdmin
 import Machine
-import MemberClient
-import Operator
+import MachineOperator
 import Planning
 import Storage
 import StorageDoubles

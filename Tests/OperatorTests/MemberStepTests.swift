@@ -1,7 +1,7 @@
 import ClusterAPI
 import Controller
+import EtcdAdmin
 import Machine
-import MemberClient
 import Planning
 import Storage
 import StorageDoubles

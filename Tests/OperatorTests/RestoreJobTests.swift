@@ -4,7 +4,7 @@ import ClusterAPI
 import Controller
 import EtcdProto
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Storage
 import StorageDoubles

@@ -1,6 +1,6 @@
 import ClusterAPI
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Testing
 

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Operator
+import MachineOperator
 import Planning
 import Testing
 

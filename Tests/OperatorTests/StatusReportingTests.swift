@@ -2,7 +2,7 @@ import BackupJobs
 import ClusterAPI
 import Controller
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Storage
 import StorageDoubles

@@ -1,5 +1,5 @@
-import Chance
 import Foundation
+import SeededRandom
 import SimulationKit
 import Simulator
 import TestKit

@@ -1,4 +1,4 @@
-import Chance
+import SeededRandom
 import SimulationKit
 import Simulator
 import TestKit

@@ -1,5 +1,5 @@
 // Tests know seeds and generators through this module.
-@_exported public import Chance
+@_exported public import SeededRandom
 import Testing
 
 #if canImport(Glibc)

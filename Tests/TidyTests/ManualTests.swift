@@ -32,7 +32,7 @@ import Testing
             "Unavailable", "Unknown", "Unreadable",
         ]
         let targets = [
-            "Planning", "Controller", "MemberClient", "Machine", "BackupJobs", "Operator",
+            "Planning", "Controller", "EtcdAdmin", "Machine", "BackupJobs", "MachineOperator",
         ]
         let files = try targets.flatMap(SourceTree.swift(of:))
         for file in files where !file.path.hasSuffix("Step+Kind.swift") {

@@ -9,7 +9,8 @@ import Testing
     ]
     /// What must run the same every time: it has a port for logs, but nothing else from outside.
     static let deterministic = [
-        "Chance", "SimulationKit", "StoreSimulator", "OperatorSimulator", "KubernetesSimulator",
+        "SeededRandom", "SimulationKit", "StoreSimulator", "OperatorSimulator",
+        "KubernetesSimulator",
         "Simulator",
     ]
     /// The operator's own tasks, run by the world itself in a fixed order.

@@ -1,9 +1,9 @@
 package import Backup
 import ClusterAPI
 package import Controller
+import EtcdAdmin
 import EtcdClient
 package import Machine
-import MemberClient
 import NIOPosix
 import Planning
 import Storage

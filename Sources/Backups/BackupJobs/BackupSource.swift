@@ -2,10 +2,10 @@ import Backup
 import ClusterAPI
 import Controller
 import Cryptography
+import EtcdAdmin
 import EtcdClient
 import Hex
 import Machine
-import MemberClient
 import NIOCore
 import NIOPosix
 import Planning

@@ -1,9 +1,9 @@
 package import Controller
+import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import FoundationEssentials
 package import Machine
-import MemberClient
 import NIOPosix
 import Storage
 

@@ -1,6 +1,6 @@
 package import Controller
+import EtcdAdmin
 package import Machine
-import MemberClient
 import NIOPosix
 import Planning
 import Storage

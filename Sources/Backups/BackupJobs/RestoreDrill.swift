@@ -1,11 +1,11 @@
 import Backup
 package import ClusterAPI
 package import Controller
+import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import FoundationEssentials
 import Machine
-import MemberClient
 import NIOCore
 import NIOPosix
 package import Planning

@@ -1,7 +1,7 @@
+import AgentServer
 import Controller
 package import Logging
 import Machine
-import MutualTLS
 import Planning
 import Storage
 import Synchronization

@@ -2,7 +2,7 @@ import ClusterAPI
 package import Controller
 import Logging
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Synchronization
 

@@ -2,7 +2,7 @@ import ClusterAPI
 package import Controller
 package import Logging
 package import Machine
-import Operator
+import MachineOperator
 import Planning
 import Storage
 import Synchronization

@@ -1,7 +1,7 @@
+import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import GRPC
-import MemberClient
 import NIOCore
 import NIOPosix
 import TLS

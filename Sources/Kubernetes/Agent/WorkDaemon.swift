@@ -1,8 +1,8 @@
+import AgentServer
 import Controller
 package import Logging
 import Machine
-import MutualTLS
-import Operator
+import MachineOperator
 import Storage
 import Synchronization
 

@@ -2,8 +2,8 @@ package import Controller
 package import KubernetesAPI
 package import Logging
 import Machine
+package import MachineOperator
 import NIOPosix
-package import Operator
 import StatusPage
 
 /// The operator on Kubernetes. It reconciles EtcdClusters while it holds a Lease.

@@ -1,9 +1,9 @@
 import ClusterAPI
 import Controller
+import EtcdAdmin
 import KubernetesAPI
 import Logging
 import Machine
-import MemberClient
 import NIOPosix
 import Planning
 import Synchronization

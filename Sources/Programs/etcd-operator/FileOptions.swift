@@ -1,5 +1,5 @@
 import ArgumentParser
-import Operator
+import MachineOperator
 
 /// `-f`, for commands that read any number of files.
 struct FileOptions: ParsableArguments {

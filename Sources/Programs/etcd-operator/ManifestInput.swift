@@ -1,7 +1,7 @@
 import ClusterAPI
 import Controller
 import Machine
-import Operator
+import MachineOperator
 
 extension Manifest {
     /// The objects of all files. Reports every error, and throws if there is any.

@@ -1,7 +1,7 @@
 import ClusterAPI
 import Controller
 import Machine
-import Operator
+import MachineOperator
 
 /// Whether an operator is at work on a state directory. For notes only: it may end or begin at any
 /// moment.

@@ -1,7 +1,7 @@
 import ClusterAPI
 import Controller
 import Machine
-import Operator
+import MachineOperator
 import Planning
 
 /// What edits of specs would do to the clusters of a state directory, judged as the operator does.

@@ -2,7 +2,7 @@ import ArgumentParser
 import BackupJobs
 import ClusterAPI
 import Machine
-import Operator
+import MachineOperator
 
 /// What `get` lists: the two resource kinds, and the parts of a cluster.
 enum ListedKind: String, CaseIterable {

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Machine
-import Operator
+import MachineOperator
 import Planning
 
 /// How a verb that edits a cluster's file is told which.

@@ -1,6 +1,6 @@
 import Glibc
 import Machine
-import Operator
+import MachineOperator
 import Storage
 
 /// Something a spec can be read from: a file, or the standard input.

@@ -3,7 +3,7 @@ import BackupJobs
 import ClusterAPI
 import Controller
 import Machine
-import Operator
+import MachineOperator
 
 /// Where a command finds the operator's state.
 struct StateOptions: ParsableArguments {

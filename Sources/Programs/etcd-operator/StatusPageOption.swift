@@ -1,5 +1,5 @@
 import ArgumentParser
-import Operator
+import MachineOperator
 
 /// `--status-page`, for the commands that run an operator.
 struct StatusPageOption: ParsableArguments {

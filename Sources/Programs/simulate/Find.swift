@@ -1,4 +1,4 @@
-import Chance
+import SeededRandom
 import SimulationKit
 
 /// A violation, the smallest run in which it was found again, and the end of that run's story.

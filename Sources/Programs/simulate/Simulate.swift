@@ -1,6 +1,6 @@
 import ArgumentParser
-import Chance
 import Foundation
+import SeededRandom
 import SimulationKit
 import Simulator
 

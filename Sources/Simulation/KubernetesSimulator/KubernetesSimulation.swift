@@ -1,8 +1,8 @@
-package import Chance
 import ClusterAPI
 import KubernetesAPI
 import OperatorSimulator
 import Planning
+package import SeededRandom
 package import SimulationKit
 
 /// One run of the Kubernetes world. Faults are injected under a writer; then they end, and the

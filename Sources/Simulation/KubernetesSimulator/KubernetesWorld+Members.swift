@@ -1,7 +1,7 @@
-import Chance
 import Machine
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 import Storage
 import StorageDoubles

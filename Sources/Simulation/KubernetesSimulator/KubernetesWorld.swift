@@ -1,4 +1,3 @@
-import Chance
 import ClusterAPI
 import Controller
 import KubernetesAPI
@@ -6,6 +5,7 @@ import Logging
 import Machine
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 
 /// A Kubernetes cluster with one EtcdCluster. The operator and the agents are real; the control

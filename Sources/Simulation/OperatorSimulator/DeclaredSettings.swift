@@ -1,5 +1,5 @@
-import Chance
 import Planning
+import SeededRandom
 import SimulationKit
 
 /// What the world's spec says of how members are launched.

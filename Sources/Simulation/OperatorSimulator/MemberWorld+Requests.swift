@@ -1,6 +1,6 @@
-import Chance
 package import Controller
 package import Planning
+import SeededRandom
 import SimulationKit
 
 /// How a simulated leader handles the operator's requests.

@@ -1,7 +1,7 @@
-import Chance
 import Controller
 import Planning
 import Raft
+import SeededRandom
 import SimulationKit
 import Storage
 import StorageDoubles

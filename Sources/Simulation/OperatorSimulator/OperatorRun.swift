@@ -1,6 +1,6 @@
 import Controller
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import SimulationKit
 import Storage

@@ -1,6 +1,6 @@
-package import Chance
 import ClusterAPI
 import Planning
+package import SeededRandom
 package import SimulationKit
 import StorageDoubles
 

@@ -1,5 +1,5 @@
-import Chance
 import Planning
+import SeededRandom
 import SimulationKit
 
 /// A cluster that somebody else has started, for the operator to take over. Its owner starts again

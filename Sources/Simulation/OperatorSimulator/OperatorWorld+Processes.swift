@@ -1,6 +1,6 @@
-import Chance
 import Machine
 import Planning
+import SeededRandom
 import SimulationKit
 import Storage
 import StorageDoubles

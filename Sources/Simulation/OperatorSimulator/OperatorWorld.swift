@@ -1,10 +1,10 @@
-import Chance
 import ClusterAPI
 import Controller
 import Logging
 import Machine
-import Operator
+import MachineOperator
 import Planning
+import SeededRandom
 import SimulationKit
 import Storage
 import StorageDoubles

@@ -1,5 +1,5 @@
-import Chance
 import Planning
+import SeededRandom
 import SimulationKit
 import Storage
 import StorageDoubles

@@ -1,6 +1,6 @@
-import Chance
 import Controller
 import Planning
+import SeededRandom
 import SimulationKit
 
 /// The members' API, as one run of the operator reaches it: answers are late, wrong or lost.

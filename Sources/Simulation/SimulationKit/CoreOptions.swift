@@ -1,5 +1,5 @@
-import Chance
 import Raft
+import SeededRandom
 
 /// How nodes of a world of bare consensus are set up, beyond what worlds have in common.
 package struct CoreOptions: Sendable {

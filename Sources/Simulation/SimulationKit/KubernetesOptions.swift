@@ -1,4 +1,4 @@
-import Chance
+import SeededRandom
 
 /// How a Kubernetes world behaves.
 package struct KubernetesOptions: Sendable, CustomStringConvertible {

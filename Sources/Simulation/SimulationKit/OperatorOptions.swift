@@ -1,4 +1,4 @@
-import Chance
+import SeededRandom
 
 /// How a world of the operator behaves.
 package struct OperatorOptions: Sendable {

@@ -1,4 +1,4 @@
-package import Chance
+package import SeededRandom
 
 /// Everything that a seed decides before a run begins.
 package struct Options: Sendable {

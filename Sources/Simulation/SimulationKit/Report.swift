@@ -1,4 +1,4 @@
-import Chance
+import SeededRandom
 
 /// What came of a run.
 package struct Report: Hashable, Sendable {

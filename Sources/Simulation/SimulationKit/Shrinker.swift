@@ -1,4 +1,4 @@
-package import Chance
+package import SeededRandom
 
 /// Looks for a smaller run that violates the same: fewer kinds of faults, members, clients, time.
 ///

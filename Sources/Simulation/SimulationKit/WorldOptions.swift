@@ -1,4 +1,4 @@
-import Chance
+import SeededRandom
 
 /// How a world of members behaves. Times are in milliseconds of the world; inside it draws in
 /// microseconds.

@@ -1,6 +1,6 @@
-package import Chance
 import KubernetesSimulator
 import OperatorSimulator
+package import SeededRandom
 package import SimulationKit
 import StoreSimulator
 

@@ -1,12 +1,12 @@
 import Backup
 import ClusterAPI
 package import Controller
+import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import FoundationEssentials
 import Glibc
 package import Machine
-import MemberClient
 import NIOPosix
 import Planning
 import Storage

@@ -2,8 +2,8 @@ import Agent
 import ClusterAPI
 import Controller
 import Credentials
+package import EtcdAdmin
 import EtcdClient
-package import MemberClient
 import Planning
 import Synchronization
 import TLS

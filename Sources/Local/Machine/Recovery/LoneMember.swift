@@ -1,6 +1,6 @@
 package import Controller
+package import EtcdAdmin
 import EtcdClient
-package import MemberClient
 import NIOPosix
 import PKI
 import Planning

@@ -1,7 +1,7 @@
 import ClusterAPI
 package import Controller
+package import EtcdAdmin
 import EtcdClient
-package import MemberClient
 import Storage
 import TLS
 

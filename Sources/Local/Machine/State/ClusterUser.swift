@@ -2,8 +2,8 @@ import Backup
 import ClusterAPI
 package import Controller
 import Credentials
+package import EtcdAdmin
 package import EtcdClient
-package import MemberClient
 package import NIOCore
 import NIOPosix
 import Storage

@@ -3,7 +3,7 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Storage
 

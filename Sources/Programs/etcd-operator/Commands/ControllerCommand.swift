@@ -1,11 +1,11 @@
+import AgentServer
 import ArgumentParser
 import ClusterAPI
 import KubernetesAPI
 import KubernetesRuntime
 import Logging
 import Machine
-import MutualTLS
-import Operator
+import MachineOperator
 
 struct ControllerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Machine
-import Operator
+import MachineOperator
 
 struct Events: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Machine
-import Operator
+import MachineOperator
 
 struct Metrics: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -4,7 +4,7 @@ import BackupJobs
 import ClusterAPI
 import Glibc
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Storage
 import Synchronization

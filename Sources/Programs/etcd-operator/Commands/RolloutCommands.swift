@@ -2,7 +2,7 @@ import ArgumentParser
 import BackupJobs
 import ClusterAPI
 import Machine
-import Operator
+import MachineOperator
 import Planning
 import Storage
 

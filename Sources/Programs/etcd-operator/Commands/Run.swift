@@ -2,7 +2,7 @@ import ArgumentParser
 import Glibc
 import Logging
 import Machine
-import Operator
+import MachineOperator
 
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
+import MachineOperator
 
 struct Scale: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
 import ClusterAPI
-import Operator
+import MachineOperator
 
 struct Up: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

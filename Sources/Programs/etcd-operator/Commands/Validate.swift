@@ -2,7 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Controller
 import Machine
-import Operator
+import MachineOperator
 import Planning
 
 struct Validate: AsyncParsableCommand {

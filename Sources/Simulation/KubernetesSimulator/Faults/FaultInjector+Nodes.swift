@@ -1,6 +1,6 @@
-import Chance
 import KubernetesAPI
 import OperatorSimulator
+import SeededRandom
 import SimulationKit
 
 /// Faults of nodes, and what administrators do about them.

@@ -1,7 +1,7 @@
-import Chance
 import KubernetesAPI
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 import Storage
 import StorageDoubles

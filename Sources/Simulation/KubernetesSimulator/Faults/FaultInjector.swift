@@ -1,7 +1,7 @@
-import Chance
 import KubernetesAPI
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 
 /// Injects the scheduled faults. Each method returns false if its fault cannot happen now.

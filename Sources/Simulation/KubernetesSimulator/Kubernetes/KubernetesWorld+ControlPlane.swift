@@ -1,7 +1,7 @@
-import Chance
 import ClusterAPI
 import KubernetesAPI
 import OperatorSimulator
+import SeededRandom
 import SimulationKit
 
 /// The node controller, Pod garbage collection, PVC protection, the scheduler and evictions.

@@ -1,9 +1,9 @@
 import Agent
-import Chance
 import Controller
 import KubernetesAPI
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 import StorageDoubles
 

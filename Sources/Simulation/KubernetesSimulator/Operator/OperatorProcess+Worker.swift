@@ -1,11 +1,11 @@
 import Agent
-import Chance
 import ClusterAPI
 import Controller
 import KubernetesAPI
 import KubernetesRuntime
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 
 extension OperatorProcess {

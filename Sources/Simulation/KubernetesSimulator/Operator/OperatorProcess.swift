@@ -1,8 +1,8 @@
-import Chance
 import Controller
 import KubernetesRuntime
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 
 /// One operator, from its election to its exit. Once it is dead, all its requests fail.

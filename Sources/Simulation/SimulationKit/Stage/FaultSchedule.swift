@@ -1,4 +1,4 @@
-package import Chance
+package import SeededRandom
 
 /// Lets faults happen at the rates that it is given, each kind by its own generator: so leaving one
 /// out leaves the others as they were, which is what makes a run shrink.

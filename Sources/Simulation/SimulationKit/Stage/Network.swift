@@ -1,4 +1,4 @@
-import Chance
+import SeededRandom
 
 /// Who hears whom, how late, how often.
 package struct Network {

@@ -1,4 +1,4 @@
-package import Chance
+package import SeededRandom
 
 /// What every world stands on: time, machines that run, stop and pause, a network between them,
 /// checkers that look on, and the record of what happened.

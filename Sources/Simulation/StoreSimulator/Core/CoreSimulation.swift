@@ -1,5 +1,5 @@
-package import Chance
 import Raft
+package import SeededRandom
 package import SimulationKit
 import Storage
 import StorageDoubles

@@ -1,5 +1,5 @@
-import Chance
 import Raft
+import SeededRandom
 import SimulationKit
 import Storage
 

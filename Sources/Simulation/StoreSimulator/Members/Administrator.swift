@@ -1,7 +1,7 @@
-import Chance
 import EtcdProto
 import Keyspace
 import Member
+import SeededRandom
 import SimulationKit
 
 /// Changes who belongs to a cluster, one change at a time, as an operator of it would: it never

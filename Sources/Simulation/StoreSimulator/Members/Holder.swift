@@ -1,7 +1,7 @@
-import Chance
 import EtcdProto
 import FoundationEssentials
 import Keyspace
+import SeededRandom
 import SimulationKit
 
 /// A client that holds a lease for a while, with keys that go with it, and then revokes it or lets

@@ -1,6 +1,6 @@
-import Chance
 import Member
 import Raft
+import SeededRandom
 import SimulationKit
 import Storage
 import StorageDoubles

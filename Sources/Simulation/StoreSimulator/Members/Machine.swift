@@ -1,10 +1,10 @@
-import Chance
 package import EtcdProto
 import Keyspace
 import KeyspaceDoubles
 import Logging
 package import Member
 package import Raft
+import SeededRandom
 import SimulationKit
 package import Storage
 package import StorageDoubles

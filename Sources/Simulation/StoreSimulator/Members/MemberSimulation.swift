@@ -1,7 +1,7 @@
-package import Chance
 import Keyspace
 import KeyspaceDoubles
 import Member
+package import SeededRandom
 package import SimulationKit
 import Storage
 import StorageDoubles

@@ -1,6 +1,6 @@
-import Chance
 import FoundationEssentials
 import Keyspace
+import SeededRandom
 import SimulationKit
 
 /// A client that watches, on one member after the other, and believes nothing.

@@ -1,4 +1,4 @@
-import Chance
+import SeededRandom
 import SimulationKit
 
 /// Clients of a world of members: each asks one thing after another, of a member that it likes,

@@ -1,9 +1,9 @@
-import Chance
 import EtcdProto
 import Keyspace
 import KeyspaceDoubles
 import Member
 import Raft
+import SeededRandom
 import SimulationKit
 import Storage
 import StorageDoubles

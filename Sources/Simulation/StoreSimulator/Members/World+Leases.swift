@@ -1,8 +1,8 @@
-import Chance
 import EtcdProto
 import Keyspace
 import Member
 import Raft
+import SeededRandom
 import SimulationKit
 
 // What `LeaseAsker` and `LeaseEndpoints` do around members: grants and ends of leases go through

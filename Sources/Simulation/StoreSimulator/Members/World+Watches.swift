@@ -1,7 +1,7 @@
-import Chance
 import Keyspace
 import Member
 import Raft
+import SeededRandom
 import SimulationKit
 
 // What `WatchService` does around a hub, and what goes on between it and clients. A connection is

@@ -1,7 +1,7 @@
-package import Chance
 package import EtcdProto
 import Member
 package import Raft
+package import SeededRandom
 package import SimulationKit
 
 /// A cluster of real members on simulated machines, network and time. One seed decides everything,

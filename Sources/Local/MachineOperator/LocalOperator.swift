@@ -1,10 +1,10 @@
 import BackupJobs
 import ClusterAPI
 package import Controller
+import EtcdAdmin
 import EtcdClient
 package import Logging
 package import Machine
-import MemberClient
 import NIOCore
 import NIOPosix
 import Planning
