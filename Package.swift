@@ -47,45 +47,45 @@ let programs: [Target] = [
 let store: [Target] = [
     .target(
         name: "Keyspace",
-        dependencies: ["EtcdProto", "Checksum", "ProtobufWire", "Hex", protobuf]
+        dependencies: ["Checksum", "EtcdProto", "PlainText", "ProtobufWire", protobuf]
     ),
     .target(name: "LMDBStore", dependencies: ["Keyspace", "CLMDB"]),
     .target(
         name: "Member",
         dependencies: [
-            "Raft", "Storage", "Keyspace", "EtcdProto", "Checksum", "ProtobufWire", "Hex",
-            protobuf, logging, "Cryptography",
+            "Checksum", "Cryptography", "EtcdProto", "Keyspace", "PlainText", "ProtobufWire",
+            "Raft", "Storage", protobuf, logging,
         ]
     ),
     .target(
         name: "MemberCommands",
         dependencies: [
-            "Server", "Member", "Raft", "Storage", "Keyspace", "LMDBStore", "EtcdProto",
-            "Checksum", "Hex", protobuf, nioCore, logging,
+            "Checksum", "EtcdProto", "Keyspace", "LMDBStore", "Member", "PlainText", "Raft",
+            "Server", "Storage", nioCore, protobuf, logging,
         ]
     ),
     .target(name: "Raft", dependencies: ["ProtobufWire"]),
     .target(
         name: "Server",
         dependencies: [
-            "Member", "Raft", "Storage", "Keyspace", "GRPC", "EtcdProto", "CLinux", "LMDBStore",
-            "ProtobufWire", "EditDistance", "CBcrypt", "PKI", "TLS", "YAML", "Prometheus",
-            "CTLS", protobuf, nioCore, nioPosix, nioHTTP1, logging, "Cryptography",
+            "CBcrypt", "CLinux", "CTLS", "Cryptography", "EtcdProto", "GRPC", "Keyspace",
+            "LMDBStore", "Member", "PKI", "PlainText", "Prometheus", "ProtobufWire", "Raft",
+            "Storage", "TLS", "YAML", nioCore, nioPosix, nioHTTP1, protobuf, logging,
         ]
     ),
     .target(
         name: "Storage",
-        dependencies: ["Raft", "Checksum", "ProtobufWire", "Hex", "CLinux"]
+        dependencies: ["CLinux", "Checksum", "PlainText", "ProtobufWire", "Raft"]
     ),
 ]
 
 /// The part of the operator that is the same on every runtime.
 let control: [Target] = [
-    .target(name: "ClusterAPI", dependencies: ["EditDistance"]),
+    .target(name: "ClusterAPI", dependencies: ["PlainText"]),
     .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
     .target(
         name: "Credentials",
-        dependencies: ["ClusterAPI", "Controller", "Hex", "PKI", "Planning", "Cryptography"]
+        dependencies: ["ClusterAPI", "Controller", "Cryptography", "PKI", "PlainText", "Planning"]
     ),
     .target(
         name: "EtcdAdmin",
@@ -103,16 +103,16 @@ let backups: [Target] = [
     .target(
         name: "Backup",
         dependencies: [
-            "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "CZstd", "CZlib", "Hex",
-            protobuf, "Cryptography",
+            "CZlib", "CZstd", "ClusterAPI", "Cryptography", "EtcdProto", "HTTPClient", "PlainText",
+            "Storage", protobuf,
         ]
     ),
     .target(
         name: "BackupJobs",
         dependencies: [
-            "Machine", "Controller", "EtcdAdmin", "Planning", "ClusterAPI", "EtcdClient",
-            "EtcdProto", "Storage", "Backup", "CLinux", "Hex", protobuf, nioCore, nioPosix,
-            "Cryptography",
+            "Backup", "CLinux", "ClusterAPI", "Controller", "Cryptography", "EtcdAdmin",
+            "EtcdClient", "EtcdProto", "Machine", "PlainText", "Planning", "Storage", nioCore,
+            nioPosix, protobuf,
         ]
     ),
 ]
@@ -122,9 +122,9 @@ let local: [Target] = [
     .target(
         name: "Machine",
         dependencies: [
-            "Controller", "EtcdAdmin", "Planning", "ClusterAPI", "EtcdClient", "Storage",
-            "Backup", "Checksum", "CLinux", "Hex", "Credentials", "PKI", "TLS", nioCore,
-            nioPosix, "Cryptography",
+            "Backup", "CLinux", "Checksum", "ClusterAPI", "Controller", "Credentials",
+            "Cryptography", "EtcdAdmin", "EtcdClient", "PKI", "PlainText", "Planning", "Storage",
+            "TLS", nioCore, nioPosix,
         ]
     ),
     .target(
@@ -142,19 +142,19 @@ let kubernetes: [Target] = [
     .target(
         name: "Agent",
         dependencies: [
-            "MachineOperator", "Machine", "Controller", "EtcdAdmin", "Planning", "ClusterAPI",
-            "Storage", "HTTPClient", "AgentServer", "Hex", "BackupJobs", "Credentials",
-            "EtcdClient", "EtcdProto", "GRPC", "TLS", nioPosix, logging, "Cryptography",
-            nioCore,
+            "AgentServer", "BackupJobs", "ClusterAPI", "Controller", "Credentials", "Cryptography",
+            "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient", "Machine",
+            "MachineOperator", "PlainText", "Planning", "Storage", "TLS", nioCore, nioPosix,
+            logging,
         ]
     ),
     .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
     .target(
         name: "KubernetesRuntime",
         dependencies: [
-            "Agent", "ClusterAPI", "Controller", "Hex", "KubernetesAPI", "Machine",
-            "EtcdAdmin", "PKI", "Planning", "Credentials", "EtcdClient", "MachineOperator", "TLS",
-            "Cryptography", "StatusPage", logging, nioPosix,
+            "Agent", "ClusterAPI", "Controller", "Credentials", "Cryptography", "EtcdAdmin",
+            "EtcdClient", "KubernetesAPI", "Machine", "MachineOperator", "PKI", "PlainText",
+            "Planning", "StatusPage", "TLS", nioPosix, logging,
         ]
     ),
     .target(name: "AgentServer", dependencies: ["CTLS"]),
@@ -164,7 +164,6 @@ let kubernetes: [Target] = [
 let libraries: [Target] = [
     .target(name: "Checksum", dependencies: ["CChecksum"]),
     .target(name: "Cryptography", dependencies: ["CCryptography"]),
-    .target(name: "EditDistance"),
     .target(
         name: "EtcdClient",
         dependencies: ["GRPC", "EtcdProto", "TLS", protobuf, nioCore]
@@ -174,7 +173,7 @@ let libraries: [Target] = [
         name: "GRPC",
         dependencies: ["CNGHTTP2", "CZlib", "TLS", "Prometheus", nioCore, nioPosix]
     ),
-    .target(name: "Hex"),
+    .target(name: "PlainText"),
     .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
     .target(name: "PKI", dependencies: ["CTLS"]),
     .target(name: "Prometheus"),
@@ -286,8 +285,8 @@ let tests: [Target] = [
     .testTarget(
         name: "BackupTests",
         dependencies: [
-            "Backup", "ClusterAPI", "EtcdProto", "Storage", "HTTPClient", "TestKit",
-            "StorageDoubles", "Cryptography", "Hex", nioCore, nioPosix, nioHTTP1, protobuf,
+            "Backup", "ClusterAPI", "Cryptography", "EtcdProto", "HTTPClient", "PlainText",
+            "Storage", "StorageDoubles", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf,
         ],
         exclude: ["Testdata"]
     ),

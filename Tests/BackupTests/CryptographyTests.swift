@@ -1,5 +1,5 @@
 import Cryptography
-import Hex
+import PlainText
 import Testing
 
 @Suite struct CryptographyTests {

@@ -3,7 +3,7 @@ import Testing
 /// What decides is pure, and a member's process carries no Foundation.
 @Suite struct PurityTests {
     static let pure = [
-        "Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Checksum", "EditDistance", "Hex",
+        "Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Checksum", "PlainText",
         "ProtobufWire", "StorageDoubles",
         "KeyspaceDoubles", "Prometheus", "StatusPage",
     ]

@@ -1,5 +1,5 @@
 package import ClusterAPI
-import Hex
+import PlainText
 
 /// One backup: its manifest, which is stored last. What has none is no backup (safety rule 27).
 package struct Backup: Hashable, Sendable, Codable {

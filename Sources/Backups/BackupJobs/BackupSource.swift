@@ -4,10 +4,10 @@ import Controller
 import Cryptography
 import EtcdAdmin
 import EtcdClient
-import Hex
 import Machine
 import NIOCore
 import NIOPosix
+import PlainText
 import Planning
 import Storage
 

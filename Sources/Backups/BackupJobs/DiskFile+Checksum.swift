@@ -1,6 +1,6 @@
 import Backup
 import Cryptography
-import Hex
+import PlainText
 import Storage
 
 extension DiskFile {

@@ -1,7 +1,7 @@
 import Cryptography
 import FoundationEssentials
-import Hex
 import PKI
+import PlainText
 
 /// What a certificate is for.
 enum Purpose: String, Hashable, Sendable {

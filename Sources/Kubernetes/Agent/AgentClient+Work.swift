@@ -1,8 +1,8 @@
 package import ClusterAPI
 package import Controller
 import Cryptography
-import Hex
 import Machine
+import PlainText
 package import Planning
 import Storage
 

@@ -1,8 +1,8 @@
 import Controller
 package import Credentials
 import Cryptography
-import Hex
 import Machine
+import PlainText
 import Storage
 
 extension AgentReport {

@@ -1,7 +1,7 @@
 import Controller
 import Cryptography
-import Hex
 import Machine
+import PlainText
 import Planning
 import Storage
 

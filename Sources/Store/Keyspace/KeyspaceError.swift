@@ -1,4 +1,4 @@
-import Hex
+import PlainText
 
 /// Why a keyspace cannot be opened on a backend.
 package enum KeyspaceError: Error, Hashable, Sendable, CustomStringConvertible {

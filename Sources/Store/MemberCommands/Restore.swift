@@ -1,9 +1,9 @@
 import EtcdProto
-import Hex
 import Keyspace
 import LMDBStore
 import Member
 import NIOCore
+import PlainText
 import Server
 import Storage
 

@@ -1,9 +1,9 @@
 import Checksum
 import EtcdProto
 import FoundationEssentials
-import Hex
 import Keyspace
 import Member
+import PlainText
 import Raft
 import Server
 import Storage

@@ -1,7 +1,7 @@
 package import ClusterAPI
 import Cryptography
 package import EtcdProto
-import Hex
+import PlainText
 import SwiftProtobuf
 
 /// One part of the delta log as its name in the store tells of it:

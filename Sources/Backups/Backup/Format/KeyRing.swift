@@ -1,6 +1,6 @@
 import Cryptography
 import FoundationEssentials
-import Hex
+import PlainText
 package import Storage
 
 /// Keys for backups, from a file with one on each line: 32 random bytes in Base64, as

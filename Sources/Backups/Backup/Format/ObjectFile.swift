@@ -1,5 +1,5 @@
 import Cryptography
-import Hex
+import PlainText
 package import Storage
 
 /// A snapshot file on its way into a store and back: compressed, then sealed if there is a key.

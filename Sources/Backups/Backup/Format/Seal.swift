@@ -1,5 +1,5 @@
 import Cryptography
-import Hex
+import PlainText
 
 /// How sealed objects look (AES-256-GCM):
 ///

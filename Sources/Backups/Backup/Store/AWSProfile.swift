@@ -1,3 +1,5 @@
+import PlainText
+
 /// The settings of one profile, merged from files such as `~/.aws/config` and `~/.aws/credentials`.
 struct AWSProfile {
     let name: String

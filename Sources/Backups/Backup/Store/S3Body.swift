@@ -1,7 +1,7 @@
 import Cryptography
 import FoundationEssentials
 import HTTPClient
-import Hex
+import PlainText
 import Storage
 
 /// The body of an S3 request, with its checksums.

@@ -1,4 +1,5 @@
 package import ClusterAPI
+import PlainText
 package import Storage
 
 /// Finds and renews the credentials for S3.

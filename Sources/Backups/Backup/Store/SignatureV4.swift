@@ -2,7 +2,7 @@ package import ClusterAPI
 import Cryptography
 import FoundationEssentials
 package import HTTPClient
-import Hex
+import PlainText
 
 /// Signs S3 requests with AWS Signature Version 4.
 ///

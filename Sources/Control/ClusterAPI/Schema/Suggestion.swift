@@ -1,4 +1,4 @@
-import EditDistance
+import PlainText
 
 /// "Did you mean": the known word nearest to an unknown one.
 package struct Suggestion {

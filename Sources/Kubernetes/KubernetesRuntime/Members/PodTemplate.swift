@@ -1,7 +1,7 @@
 package import ClusterAPI
 import Cryptography
-import Hex
 import KubernetesAPI
+import PlainText
 package import Planning
 
 /// The part of a member's configuration that only a new Pod can change.

@@ -1,5 +1,5 @@
 import Cryptography
-import Hex
+import PlainText
 import Storage
 
 /// The Swift libraries that `.ci/package` puts beside a binary, in `BINARY-runtime/HASH`. The

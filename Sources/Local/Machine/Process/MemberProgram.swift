@@ -3,7 +3,7 @@ package import ClusterAPI
 package import Controller
 import Cryptography
 import Glibc
-import Hex
+import PlainText
 import Planning
 package import Storage
 import Synchronization

@@ -2,6 +2,7 @@ import Backup
 package import ClusterAPI
 package import Controller
 package import Credentials
+import PlainText
 package import Planning
 import Storage
 

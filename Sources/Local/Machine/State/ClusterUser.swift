@@ -1,4 +1,3 @@
-import Backup
 import ClusterAPI
 package import Controller
 import Credentials
@@ -6,6 +5,7 @@ package import EtcdAdmin
 package import EtcdClient
 package import NIOCore
 import NIOPosix
+import PlainText
 import Storage
 
 extension ClusterDirectory {

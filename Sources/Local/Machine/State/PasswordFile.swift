@@ -3,6 +3,7 @@ package import ClusterAPI
 package import Controller
 package import Credentials
 import EtcdClient
+import PlainText
 import Storage
 
 /// A cluster's `passwords` file, which holds its `RootUsers`. Only its owner can read it.

@@ -1,4 +1,4 @@
-import Hex
+import PlainText
 
 /// The number of a lease. Clients choose any but 0, which stands for "no lease".
 package struct LeaseID: Hashable, Comparable, Sendable, CustomStringConvertible {

@@ -1,7 +1,7 @@
 import Checksum
 import EtcdProto
-import Hex
 import Keyspace
+import PlainText
 import ProtobufWire
 import Raft
 import Storage

@@ -1,4 +1,4 @@
-import EditDistance
+import PlainText
 
 /// Every flag of etcd 3.4 to 3.6, and our own, with what it does here.
 package enum FlagTable {

@@ -1,5 +1,5 @@
 import Checksum
-import Hex
+import PlainText
 import Raft
 
 /// A file of lines to which whole lines are added, each durable before `append` returns.

@@ -1,4 +1,4 @@
-import Hex
+import PlainText
 import Raft
 
 /// The name of a segment file, `<sequence>-<first index>.wal`, both in 16 hexadecimal digits. The
