@@ -1,6 +1,6 @@
-# The image of the operator and of the members of new clusters. Build it with Manifests/Dockerfile.
+# The image of the operator and of the members of new clusters.
 image:
-  # Required: there is no published image.
+  # A released chart names the released image. In a checkout, build Manifests/Dockerfile and set this.
   repository: ""
   # Defaults to the chart's appVersion.
   tag: ""
