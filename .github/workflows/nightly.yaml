@@ -1,0 +1,66 @@
+# Runs .ci/nightly: all of it on the runner that LAB_RUNNER names, or else the parts that need no lab.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency: nightly
+
+defaults:
+  run:
+    # Unlike the default shell, this one has pipefail.
+    shell: bash
+
+jobs:
+  lab:
+    if: vars.LAB_RUNNER != ''
+    runs-on: ${{ vars.LAB_RUNNER }}
+    timeout-minutes: 1380
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          # The upgrade part builds the previous release.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: .ci/nightly
+
+  parts:
+    if: vars.LAB_RUNNER == ''
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - run: echo "::warning::The Kubernetes scenarios and the VM tests did not run. They need LAB_RUNNER; see Releasing.md."
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - id: list
+        run: .ci/nightly --list --no-lab | jq -nRr '"names=\([inputs])"' >>"$GITHUB_OUTPUT"
+
+  # One job for each part, because a hosted job is stopped after six hours.
+  hosted:
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
+    runs-on: ubuntu-24.04
+    container:
+      image: swift:6.3-bookworm
+      # Members outlive the operator, so an init process must reap them. Tests create namespaces.
+      options: --init --privileged
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+      - run: .ci/nightly "$PART"
+        env:
+          PART: ${{ matrix.part }}
