@@ -96,7 +96,7 @@ final class MixedCluster {
 
     /// Waits for writes that were begun after now.
     func progress() async throws {
-        let least = ledger.count + 15
+        let least = ledger.count + 30
         try await eventually("writes go on", within: .seconds(60)) { ledger.count >= least }
     }
 

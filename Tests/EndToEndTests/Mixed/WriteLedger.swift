@@ -27,7 +27,7 @@ final class WriteLedger: Sendable {
     }
 
     /// Between a writer's writes; none with `EVERY_ENGINE`, as by `.ci/nightly`.
-    private static let pause = Duration.milliseconds(environment("EVERY_ENGINE") == nil ? 50 : 0)
+    private static let pause = Duration.milliseconds(environment("EVERY_ENGINE") == nil ? 20 : 0)
 
     private let state = Mutex(State())
     /// For https endpoints.

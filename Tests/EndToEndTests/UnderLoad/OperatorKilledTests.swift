@@ -18,7 +18,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                 case kills * 4 / 5: try? loaded.kill("quickstart-2")
                 default: break
                 }
-                try await loaded.replaceOperator(afterWrites: random.within(1...60))
+                try await loaded.replaceOperator(afterWrites: random.within(1...150))
             }
             let names = try await loaded.settle(with: 4)
             #expect(names.prefix(2) == ["quickstart-0", "quickstart-2"])

@@ -1,8 +1,8 @@
+import DiskIO
 import EtcdProto
 import Foundation
 import Keyspace
 import Member
-import Storage
 import TestKit
 import Testing
 
@@ -46,7 +46,7 @@ extension EndToEndTests {
         ) async throws {
             switch number {
             case 0: try await loaded.moveLeader()
-            case 1: try await loaded.replaceOperator(afterWrites: 4)
+            case 1: try await loaded.replaceOperator(afterWrites: 10)
             case 2:
                 // The store is away, and what changes meanwhile waits for it.
                 let backups = "\(loaded.cluster.folder.path)/backups"

@@ -202,7 +202,7 @@ extension EndToEndTests.HealingUnderLoadTests {
         try await LoadedCluster.with(kind) { loaded in
             try loaded.edit("settings: { snapshotCount: 500 }")
             for _ in 0..<12 {
-                try await loaded.replaceOperator(afterWrites: random.within(1...80))
+                try await loaded.replaceOperator(afterWrites: random.within(1...200))
             }
             try await loaded.rolledOut(LoadedCluster.names(0, 1, 2), ["--snapshot-count=500"])
         }
