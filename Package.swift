@@ -30,10 +30,10 @@ let programs: [Target] = [
     .executableTarget(
         name: "etcd-operator",
         dependencies: [
-            "MachineOperator", "BackupJobs", "Machine", "Controller", "ClusterAPI", "Planning",
-            "YAML",
-            "Storage", "Backup", "Agent", "KubernetesAPI", "KubernetesRuntime", "AgentServer",
-            "Credentials", "BuildCommit", arguments, logging,
+            "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs", "BuildCommit",
+            "ClusterAPI", "Controller", "Credentials", "DiskIO", "KubernetesAPI",
+            "KubernetesRuntime", "Machine", "MachineOperator", "MachinePorts", "OperatorMetrics",
+            "Planning", "StateFiles", "SystemClock", "YAML", logging, arguments,
         ]
     ),
     .plugin(name: "RecordCommit", capability: .buildTool()),
@@ -49,33 +49,33 @@ let store: [Target] = [
         name: "Keyspace",
         dependencies: ["Checksum", "EtcdProto", "PlainText", "ProtobufWire", protobuf]
     ),
-    .target(name: "LMDBStore", dependencies: ["Keyspace", "CLMDB"]),
+    .target(name: "LMDBStore", dependencies: ["CLMDB", "Keyspace"]),
     .target(
         name: "Member",
         dependencies: [
-            "Checksum", "Cryptography", "EtcdProto", "Keyspace", "PlainText", "ProtobufWire",
-            "Raft", "Storage", protobuf, logging,
+            "Checksum", "Cryptography", "DiskIO", "EtcdProto", "Keyspace", "PlainText",
+            "ProtobufWire", "Raft", "Storage", protobuf, logging,
         ]
     ),
     .target(
         name: "MemberCommands",
         dependencies: [
-            "Checksum", "EtcdProto", "Keyspace", "LMDBStore", "Member", "PlainText", "Raft",
-            "Server", "Storage", nioCore, protobuf, logging,
+            "Checksum", "DiskIO", "EtcdProto", "Keyspace", "LMDBStore", "Member", "PlainText",
+            "Raft", "Server", "Storage", nioCore, protobuf, logging,
         ]
     ),
     .target(name: "Raft", dependencies: ["ProtobufWire"]),
     .target(
         name: "Server",
         dependencies: [
-            "CBcrypt", "CLinux", "CTLS", "Cryptography", "EtcdProto", "GRPC", "Keyspace",
+            "CBcrypt", "CLinux", "CTLS", "Cryptography", "DiskIO", "EtcdProto", "GRPC", "Keyspace",
             "LMDBStore", "Member", "PKI", "PlainText", "Prometheus", "ProtobufWire", "Raft",
             "Storage", "TLS", "YAML", nioCore, nioPosix, nioHTTP1, protobuf, logging,
         ]
     ),
     .target(
         name: "Storage",
-        dependencies: ["CLinux", "Checksum", "PlainText", "ProtobufWire", "Raft"]
+        dependencies: ["Checksum", "DiskIO", "PlainText", "ProtobufWire", "Raft"]
     ),
 ]
 
@@ -90,11 +90,20 @@ let control: [Target] = [
     .target(
         name: "EtcdAdmin",
         dependencies: [
-            "Controller", "Planning", "EtcdClient", "EtcdProto", "GRPC", "TLS", nioCore,
-            nioPosix,
+            "Controller", "EtcdClient", "EtcdProto", "GRPC", "PlainText", "Planning", "TLS",
+            nioCore, nioPosix,
+        ]
+    ),
+    .target(
+        name: "OperatorMetrics",
+        dependencies: [
+            "ClusterAPI", "Controller", "Cryptography", "Planning", "Prometheus", "StatusPage",
+            "SystemClock", nioCore, nioPosix, nioHTTP1, logging,
         ]
     ),
     .target(name: "Planning", dependencies: ["ClusterAPI", "Cryptography"]),
+    .target(name: "SystemClock", dependencies: ["ClusterAPI", "Controller", "DiskIO"]),
+    .target(name: "StateFiles", dependencies: ["Checksum", "Controller", "DiskIO", "Planning"]),
     .target(name: "StatusPage", dependencies: ["ClusterAPI"]),
 ]
 
@@ -103,16 +112,16 @@ let backups: [Target] = [
     .target(
         name: "Backup",
         dependencies: [
-            "CZlib", "CZstd", "ClusterAPI", "Cryptography", "EtcdProto", "HTTPClient", "PlainText",
-            "Storage", protobuf,
+            "CExpat", "CZlib", "CZstd", "ClusterAPI", "Cryptography", "DiskIO", "EtcdProto",
+            "HTTPClient", "PlainText", protobuf,
         ]
     ),
     .target(
         name: "BackupJobs",
         dependencies: [
-            "Backup", "CLinux", "ClusterAPI", "Controller", "Cryptography", "EtcdAdmin",
-            "EtcdClient", "EtcdProto", "Machine", "PlainText", "Planning", "Storage", nioCore,
-            nioPosix, protobuf,
+            "Backup", "CLinux", "ClusterAPI", "Controller", "Cryptography", "DiskIO", "EtcdAdmin",
+            "EtcdClient", "EtcdProto", "Machine", "PlainText", "Planning", "StateFiles", "Storage",
+            "SystemClock", nioCore, nioPosix, protobuf,
         ]
     ),
 ]
@@ -122,17 +131,24 @@ let local: [Target] = [
     .target(
         name: "Machine",
         dependencies: [
-            "Backup", "CLinux", "Checksum", "ClusterAPI", "Controller", "Credentials",
-            "Cryptography", "EtcdAdmin", "EtcdClient", "PKI", "PlainText", "Planning", "Storage",
-            "TLS", nioCore, nioPosix,
+            "CLinux", "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO",
+            "EtcdAdmin", "EtcdClient", "PKI", "PlainText", "Planning", "StateFiles", "Storage",
+            "SystemClock", "TLS", nioCore, nioPosix,
+        ]
+    ),
+    .target(
+        name: "MachinePorts",
+        dependencies: [
+            "BackupJobs", "ClusterAPI", "Controller", "DiskIO", "Machine", "Planning", "StateFiles",
+            "Storage", "SystemClock", logging,
         ]
     ),
     .target(
         name: "MachineOperator",
         dependencies: [
-            "Planning", "ClusterAPI", "YAML", "EtcdClient", "Storage", "CLinux", "Checksum",
-            "BackupJobs", "Controller", "Machine", "EtcdAdmin", "Credentials", "Prometheus",
-            "StatusPage", "Cryptography", nioCore, nioPosix, nioHTTP1, logging,
+            "BackupJobs", "CLinux", "Checksum", "ClusterAPI", "Controller", "Credentials", "DiskIO",
+            "EtcdAdmin", "EtcdClient", "Machine", "MachinePorts", "OperatorMetrics", "Planning",
+            "StateFiles", "StatusPage", "SystemClock", "YAML", nioCore, nioPosix, logging,
         ]
     ),
 ]
@@ -142,19 +158,26 @@ let kubernetes: [Target] = [
     .target(
         name: "Agent",
         dependencies: [
-            "AgentServer", "BackupJobs", "ClusterAPI", "Controller", "Credentials", "Cryptography",
-            "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient", "Machine",
-            "MachineOperator", "PlainText", "Planning", "Storage", "TLS", nioCore, nioPosix,
-            logging,
+            "AgentProtocol", "AgentServer", "BackupJobs", "ClusterAPI", "Controller", "Credentials",
+            "Cryptography", "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "Machine",
+            "MachinePorts", "PlainText", "Planning", "StateFiles", "SystemClock", "TLS", nioCore,
+            nioPosix, logging,
         ]
     ),
     .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
     .target(
         name: "KubernetesRuntime",
         dependencies: [
-            "Agent", "ClusterAPI", "Controller", "Credentials", "Cryptography", "EtcdAdmin",
-            "EtcdClient", "KubernetesAPI", "Machine", "MachineOperator", "PKI", "PlainText",
-            "Planning", "StatusPage", "TLS", nioPosix, logging,
+            "AgentProtocol", "ClusterAPI", "Controller", "Credentials", "Cryptography", "EtcdAdmin",
+            "EtcdClient", "KubernetesAPI", "OperatorMetrics", "PKI", "PlainText", "Planning",
+            "StateFiles", "StatusPage", "SystemClock", "TLS", nioPosix, logging,
+        ]
+    ),
+    .target(
+        name: "AgentProtocol",
+        dependencies: [
+            "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "HTTPClient",
+            "PlainText", "Planning", "StateFiles",
         ]
     ),
     .target(name: "AgentServer", dependencies: ["CTLS"]),
@@ -164,6 +187,7 @@ let kubernetes: [Target] = [
 let libraries: [Target] = [
     .target(name: "Checksum", dependencies: ["CChecksum"]),
     .target(name: "Cryptography", dependencies: ["CCryptography"]),
+    .target(name: "DiskIO", dependencies: ["CLinux"]),
     .target(
         name: "EtcdClient",
         dependencies: ["GRPC", "EtcdProto", "TLS", protobuf, nioCore]
@@ -171,11 +195,11 @@ let libraries: [Target] = [
     .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
     .target(
         name: "GRPC",
-        dependencies: ["CNGHTTP2", "CZlib", "TLS", "Prometheus", nioCore, nioPosix]
+        dependencies: ["CNGHTTP2", "CZlib", "Prometheus", "TLS", nioCore, nioPosix]
     ),
-    .target(name: "PlainText"),
     .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
     .target(name: "PKI", dependencies: ["CTLS"]),
+    .target(name: "PlainText"),
     .target(name: "Prometheus"),
     .target(name: "ProtobufWire"),
     .target(name: "TLS", dependencies: ["CTLS", nioCore]),
@@ -187,6 +211,7 @@ let cTargets: [Target] = [
     .target(name: "CBcrypt", linkerSettings: [.linkedLibrary("crypt")]),
     .target(name: "CChecksum"),
     .target(name: "CCryptography", linkerSettings: [.linkedLibrary("crypto")]),
+    .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
     .systemLibrary(
         name: "CLibCurl",
         pkgConfig: "libcurl",
@@ -216,19 +241,17 @@ let simulation: [Target] = [
     .target(
         name: "KubernetesSimulator",
         dependencies: [
-            "Agent", "SeededRandom", "ClusterAPI", "Controller", "KubernetesAPI",
-            "KubernetesRuntime",
-            "Machine", "OperatorSimulator", "Planning", "SimulationKit", "Storage",
-            "StorageDoubles", logging,
+            "Agent", "AgentProtocol", "ClusterAPI", "Controller", "DiskIO", "KubernetesAPI",
+            "KubernetesRuntime", "Machine", "OperatorSimulator", "Planning", "SeededRandom",
+            "SimulationKit", "StateFiles", "Storage", "StorageDoubles", logging,
         ]
     ),
     .target(
         name: "OperatorSimulator",
         dependencies: [
-            "SimulationKit", "SeededRandom", "MachineOperator", "Planning", "ClusterAPI", "Raft",
-            "Storage",
-            "EtcdProto", "StorageDoubles", "BackupJobs", "Controller", "Machine", protobuf,
-            logging,
+            "BackupJobs", "ClusterAPI", "Controller", "DiskIO", "EtcdProto", "Machine",
+            "MachineOperator", "Planning", "Raft", "SeededRandom", "SimulationKit", "Storage",
+            "StorageDoubles", protobuf, logging,
         ]
     ),
     .target(name: "SimulationKit", dependencies: ["SeededRandom", "Raft"]),
@@ -239,12 +262,12 @@ let simulation: [Target] = [
             "KubernetesSimulator",
         ]
     ),
-    .target(name: "StorageDoubles", dependencies: ["Storage"]),
+    .target(name: "StorageDoubles", dependencies: ["DiskIO", "Storage"]),
     .target(
         name: "StoreSimulator",
         dependencies: [
-            "SimulationKit", "SeededRandom", "Member", "Raft", "Storage", "Keyspace", "EtcdProto",
-            "StorageDoubles", "KeyspaceDoubles", protobuf, logging,
+            "DiskIO", "EtcdProto", "Keyspace", "KeyspaceDoubles", "Member", "Raft", "SeededRandom",
+            "SimulationKit", "Storage", "StorageDoubles", protobuf, logging,
         ]
     ),
 ]
@@ -265,7 +288,7 @@ let tests: [Target] = [
     ),
     .testTarget(
         name: "StorageTests",
-        dependencies: ["Storage", "Raft", "Checksum", "TestKit", "StorageDoubles"]
+        dependencies: ["Checksum", "DiskIO", "Raft", "Storage", "StorageDoubles", "TestKit"]
     ),
     .testTarget(
         name: "GRPCTests",
@@ -285,17 +308,18 @@ let tests: [Target] = [
     .testTarget(
         name: "BackupTests",
         dependencies: [
-            "Backup", "ClusterAPI", "Cryptography", "EtcdProto", "HTTPClient", "PlainText",
-            "Storage", "StorageDoubles", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf,
+            "Backup", "ClusterAPI", "Cryptography", "DiskIO", "EtcdProto", "HTTPClient",
+            "PlainText", "Storage", "StorageDoubles", "TestKit", nioCore, nioPosix, nioHTTP1,
+            protobuf,
         ],
         exclude: ["Testdata"]
     ),
     .testTarget(
         name: "MemberTests",
         dependencies: [
-            "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "TestKit", "LMDBStore",
-            "StorageDoubles", "KeyspaceDoubles", "SimulationKit", "StoreSimulator", logging,
-            protobuf,
+            "DiskIO", "EtcdProto", "Keyspace", "KeyspaceDoubles", "LMDBStore", "Member", "Raft",
+            "SimulationKit", "Storage", "StorageDoubles", "StoreSimulator", "TestKit", protobuf,
+            logging,
         ]
     ),
     .testTarget(
@@ -307,30 +331,32 @@ let tests: [Target] = [
     .testTarget(
         name: "ServerTests",
         dependencies: [
-            "Server", "Member", "Raft", "Storage", "Keyspace", "EtcdProto", "EtcdClient",
-            "GRPC", "ClusterAPI", "TestKit", "etcd-member", "LMDBStore", "StorageDoubles",
-            "KeyspaceDoubles", "PKI", "TLS", "Prometheus", protobuf, nioCore, nioPosix,
-            nioHTTP1, logging, "Cryptography",
+            "ClusterAPI", "Cryptography", "DiskIO", "EtcdClient", "EtcdProto", "GRPC", "Keyspace",
+            "KeyspaceDoubles", "LMDBStore", "Member", "PKI", "Prometheus", "Raft", "Server",
+            "Storage", "StorageDoubles", "TLS", "TestKit", "etcd-member", nioCore, nioPosix,
+            nioHTTP1, protobuf, logging,
         ]
     ),
     .testTarget(
         name: "OperatorTests",
         dependencies: [
-            "MachineOperator", "Planning", "ClusterAPI", "Backup", "YAML", "Storage", "Raft",
-            "GRPC",
-            "EtcdClient", "EtcdProto", "TestKit", "Checksum", "CLinux", "StorageDoubles",
-            "BackupJobs", "Controller", "Machine", "EtcdAdmin", "Credentials", "PKI",
-            "StatusPage", logging, nioCore, nioPosix, protobuf,
+            "Backup", "BackupJobs", "CLinux", "Checksum", "ClusterAPI", "Controller", "Credentials",
+            "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "Machine", "MachineOperator",
+            "MachinePorts", "OperatorMetrics", "PKI", "Planning", "Raft", "StateFiles",
+            "StatusPage", "Storage", "StorageDoubles", "SystemClock", "TestKit", "YAML", nioCore,
+            nioPosix, protobuf, logging,
         ]
     ),
     .testTarget(
         name: "KubernetesTests",
         dependencies: [
-            "KubernetesAPI", "HTTPClient", "ClusterAPI", "TestKit", "Agent", "Controller",
-            "EtcdClient", "EtcdProto", "KubernetesRuntime", "Machine", "AgentServer", "PKI",
-            "Planning", "Storage", "StorageDoubles", "Credentials", "GRPC", "EtcdAdmin",
-            "MachineOperator", "TLS", logging, nioCore, nioPosix, nioHTTP1, protobuf,
-        ]
+            "Agent", "AgentProtocol", "AgentServer", "ClusterAPI", "Controller", "Credentials",
+            "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient", "KubernetesAPI",
+            "KubernetesRuntime", "Machine", "OperatorMetrics", "PKI", "Planning", "StateFiles",
+            "StorageDoubles", "SystemClock", "TLS", "TestKit", nioCore, nioPosix, nioHTTP1,
+            protobuf, logging,
+        ],
+        exclude: ["Testdata"]
     ),
     .testTarget(
         name: "ConformanceTests",
@@ -343,8 +369,8 @@ let tests: [Target] = [
     .testTarget(
         name: "EndToEndTests",
         dependencies: [
-            "TestKit", "EtcdClient", "EtcdProto", "Keyspace", "Member", "Storage",
-            "etcd-member", "etcd-operator", "PKI", "TLS", nioCore, nioPosix, protobuf,
+            "DiskIO", "EtcdClient", "EtcdProto", "Keyspace", "Member", "PKI", "TLS", "TestKit",
+            "etcd-member", "etcd-operator", nioCore, nioPosix, protobuf,
         ],
         exclude: ["Testdata"]
     ),
@@ -374,10 +400,10 @@ let package = Package(
         .executable(name: "simulate", targets: ["simulate"]),
     ],
     dependencies: [
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
+        .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
+        .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
+        .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
+        .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0", traits: []),
     ],
     targets: folders.flatMap(\.value) + tests
 )
@@ -386,7 +412,9 @@ let package = Package(
 let modelled: Set = ["KeyspaceTests", "MemberTests", "RaftTests", "StorageTests"]
 
 // Run-time exclusivity checks are a noticeable part of each request. Debug builds keep them.
-let requestPath: Set = ["EtcdProto", "GRPC", "Keyspace", "Member", "Raft", "Server", "Storage"]
+let requestPath: Set = [
+    "DiskIO", "EtcdProto", "GRPC", "Keyspace", "Member", "Raft", "Server", "Storage",
+]
 for target in package.targets where requestPath.contains(target.name) {
     let flags = ["-enforce-exclusivity=unchecked"]
     target.swiftSettings = [.unsafeFlags(flags, .when(configuration: .release))]
@@ -402,11 +430,11 @@ for target in package.targets where target.type != .system && target.name != "Et
     }
 }
 
-// `.ci/dev` names one test target here. SwiftPM builds every target of a package before it runs
-// any test, so the package is reduced to that target and its dependencies.
-if let selected = Context.environment["ETCD_OPERATOR_TEST_TARGET"] {
+// Reduces the package to the named targets and their dependencies, for `.ci/build` and `.ci/dev`.
+// SwiftPM builds either one product or everything, and everything before it runs any test.
+if let selected = Context.environment["ETCD_OPERATOR_TARGETS"] {
     var needed: Set<String> = []
-    var pending = [selected]
+    var pending = selected.split(separator: " ").map(String.init)
     while let name = pending.popLast() {
         guard needed.insert(name).inserted else { continue }
         let target = package.targets.first { $0.name == name }

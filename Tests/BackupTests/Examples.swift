@@ -1,8 +1,8 @@
 import Backup
 import ClusterAPI
+import DiskIO
 import EtcdProto
 import FoundationEssentials
-import Storage
 import StorageDoubles
 import SwiftProtobuf
 import TestKit

@@ -1,6 +1,6 @@
 import Backup
 import ClusterAPI
-import Storage
+import DiskIO
 import StorageDoubles
 import Testing
 

@@ -1,7 +1,7 @@
 import Backup
 import ClusterAPI
+import DiskIO
 import NIOHTTP1
-import Storage
 import StorageDoubles
 import Testing
 

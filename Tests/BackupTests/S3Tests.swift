@@ -1,8 +1,8 @@
 import Backup
 import ClusterAPI
+import DiskIO
 import HTTPClient
 import NIOHTTP1
-import Storage
 import StorageDoubles
 import Synchronization
 import TestKit

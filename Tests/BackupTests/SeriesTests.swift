@@ -1,7 +1,7 @@
 import Backup
 import ClusterAPI
+import DiskIO
 import EtcdProto
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

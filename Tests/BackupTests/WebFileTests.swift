@@ -1,5 +1,5 @@
 import Backup
-import Storage
+import DiskIO
 import StorageDoubles
 import Testing
 

@@ -1,12 +1,13 @@
 import Agent
+import AgentProtocol
 import AgentServer
 import ClusterAPI
 import Controller
+import DiskIO
 import Logging
 import Machine
 import PKI
 import Planning
-import Storage
 import StorageDoubles
 import Synchronization
 import Testing

@@ -3,7 +3,7 @@ import HTTPClient
 import KubernetesAPI
 import KubernetesRuntime
 import Logging
-import MachineOperator
+import OperatorMetrics
 import TestKit
 import Testing
 

@@ -1,13 +1,14 @@
 import Agent
+import AgentProtocol
 import ClusterAPI
 import Controller
 import Credentials
+import DiskIO
 import EtcdAdmin
 import KubernetesAPI
 import KubernetesRuntime
 import PKI
 import Planning
-import Storage
 import StorageDoubles
 import Synchronization
 import TLS

@@ -1,13 +1,15 @@
 import Agent
+import AgentProtocol
 import ClusterAPI
 import Controller
+import DiskIO
 import EtcdClient
 import Logging
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import Synchronization
+import SystemClock
 import Testing
 
 /// Jobs that fail once `mayEnd` is open.

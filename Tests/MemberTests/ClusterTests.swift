@@ -1,9 +1,9 @@
+import DiskIO
 import EtcdProto
 import Keyspace
 import Member
 import Raft
 import SimulationKit
-import Storage
 import StorageDoubles
 import StoreSimulator
 import TestKit

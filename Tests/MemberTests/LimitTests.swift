@@ -1,10 +1,10 @@
+import DiskIO
 import EtcdProto
 import Foundation
 import Keyspace
 import Member
 import Raft
 import SimulationKit
-import Storage
 import StorageDoubles
 import StoreSimulator
 import TestKit

@@ -1,9 +1,9 @@
+import DiskIO
 import EtcdProto
 import Foundation
 import Keyspace
 import KeyspaceDoubles
 import Member
-import Storage
 import StorageDoubles
 import SwiftProtobuf
 import TestKit

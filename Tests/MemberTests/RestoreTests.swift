@@ -1,10 +1,10 @@
+import DiskIO
 import EtcdProto
 import Foundation
 import Keyspace
 import KeyspaceDoubles
 import Member
 import Raft
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

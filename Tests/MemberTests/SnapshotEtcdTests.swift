@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdProto
 import Foundation
 import Keyspace
@@ -5,7 +6,6 @@ import KeyspaceDoubles
 import LMDBStore
 import Member
 import Raft
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

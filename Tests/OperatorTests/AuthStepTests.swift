@@ -1,9 +1,9 @@
 import ClusterAPI
 import Controller
 import Credentials
+import DiskIO
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import Synchronization
 import Testing

@@ -2,12 +2,12 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import EtcdProto
 import FoundationEssentials
 import Glibc
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import SwiftProtobuf
 import TestKit

@@ -2,14 +2,16 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import EtcdProto
 import FoundationEssentials
 import Machine
 import Planning
-import Storage
+import StateFiles
 import StorageDoubles
 import SwiftProtobuf
 import Synchronization
+import SystemClock
 import TestKit
 import Testing
 

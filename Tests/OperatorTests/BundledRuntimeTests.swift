@@ -1,6 +1,6 @@
 import Controller
+import DiskIO
 import Machine
-import Storage
 import TestKit
 import Testing
 

@@ -1,10 +1,10 @@
 import ClusterAPI
 import Controller
 import Credentials
+import DiskIO
 import Machine
 import PKI
 import Planning
-import Storage
 import StorageDoubles
 import Testing
 

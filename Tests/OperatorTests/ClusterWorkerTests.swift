@@ -1,12 +1,12 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Logging
 import Machine
 import MachineOperator
 import NIOCore
 import NIOPosix
 import Planning
-import Storage
 import StorageDoubles
 import Synchronization
 import Testing

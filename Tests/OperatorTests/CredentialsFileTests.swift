@@ -1,3 +1,4 @@
+import EtcdAdmin
 import EtcdClient
 import Machine
 import Testing

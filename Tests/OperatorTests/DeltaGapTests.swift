@@ -2,12 +2,14 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import EtcdProto
 import Machine
 import Planning
-import Storage
+import StateFiles
 import StorageDoubles
 import SwiftProtobuf
+import SystemClock
 import TestKit
 import Testing
 

@@ -1,9 +1,9 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import Storage
 import StorageDoubles
 import Testing
 

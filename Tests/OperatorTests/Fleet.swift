@@ -1,10 +1,10 @@
 import ClusterAPI
+import DiskIO
 import Glibc
 import Logging
 import Machine
 import MachineOperator
 import Planning
-import Storage
 import StorageDoubles
 import Synchronization
 import TestKit

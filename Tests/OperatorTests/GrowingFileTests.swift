@@ -1,9 +1,9 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Glibc
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

@@ -1,10 +1,10 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Glibc
 import Machine
 import MachineOperator
 import Planning
-import Storage
 import StorageDoubles
 import Synchronization
 import TestKit

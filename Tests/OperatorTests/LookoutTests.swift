@@ -1,7 +1,7 @@
+import DiskIO
 import Glibc
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

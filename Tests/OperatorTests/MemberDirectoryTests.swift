@@ -1,8 +1,8 @@
 import Controller
+import DiskIO
 import Foundation
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

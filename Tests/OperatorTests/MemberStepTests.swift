@@ -1,9 +1,9 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import EtcdAdmin
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import Testing
 

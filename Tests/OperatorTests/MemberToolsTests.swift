@@ -1,9 +1,9 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Foundation
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

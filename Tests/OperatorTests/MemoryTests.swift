@@ -3,6 +3,7 @@ import Controller
 import Machine
 import MachineOperator
 import Planning
+import SystemClock
 import Testing
 
 /// What is known only because it was there all the time.

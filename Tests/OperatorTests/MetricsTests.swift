@@ -1,5 +1,5 @@
 import ClusterAPI
-import MachineOperator
+import OperatorMetrics
 import Testing
 
 /// What Prometheus is told.

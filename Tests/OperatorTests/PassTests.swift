@@ -1,9 +1,10 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import Storage
+import StateFiles
 import StorageDoubles
 import Synchronization
 import Testing

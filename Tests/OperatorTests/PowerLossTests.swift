@@ -1,8 +1,8 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

@@ -1,6 +1,7 @@
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import MachineOperator
 import Planning

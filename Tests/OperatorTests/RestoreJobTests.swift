@@ -2,13 +2,16 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import EtcdProto
 import Machine
 import MachineOperator
+import MachinePorts
 import Planning
-import Storage
+import StateFiles
 import StorageDoubles
 import SwiftProtobuf
+import SystemClock
 import TestKit
 import Testing
 

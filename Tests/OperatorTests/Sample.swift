@@ -1,4 +1,5 @@
 import ClusterAPI
+import DiskIO
 import Machine
 import Planning
 import Storage

@@ -1,8 +1,9 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import MachineOperator
-import Storage
+import StateFiles
 import StorageDoubles
 import TestKit
 import Testing

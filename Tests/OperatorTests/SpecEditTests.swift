@@ -1,8 +1,8 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Glibc
 import MachineOperator
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

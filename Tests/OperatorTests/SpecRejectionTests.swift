@@ -1,8 +1,8 @@
 import ClusterAPI
+import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import Storage
 import StorageDoubles
 import Testing
 

@@ -1,9 +1,10 @@
 import ClusterAPI
+import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import Storage
 import StorageDoubles
+import SystemClock
 import TestKit
 import Testing
 

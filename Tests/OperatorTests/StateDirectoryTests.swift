@@ -1,10 +1,10 @@
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import Glibc
 import Machine
 import Planning
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

@@ -1,7 +1,8 @@
 import ClusterAPI
+import DiskIO
 import Machine
 import Planning
-import Storage
+import StateFiles
 import StorageDoubles
 import TestKit
 import Testing

@@ -1,9 +1,10 @@
 import Checksum
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import Planning
-import Storage
+import StateFiles
 import StorageDoubles
 import TestKit
 import Testing

@@ -1,6 +1,6 @@
 import ClusterAPI
+import DiskIO
 import Machine
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

@@ -1,10 +1,10 @@
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import Storage
 import StorageDoubles
 import Testing
 

@@ -1,5 +1,5 @@
-import Machine
 import Planning
+import StateFiles
 import Testing
 
 @Suite struct StoredRecordTests {

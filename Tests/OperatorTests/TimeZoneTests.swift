@@ -1,8 +1,9 @@
 import BackupJobs
 import ClusterAPI
+import DiskIO
 import Machine
-import Storage
 import StorageDoubles
+import SystemClock
 import TestKit
 import Testing
 
@@ -64,10 +65,41 @@ import Testing
         }
     }
 
+    /// The offsets are those that release 0.1.0 took from ICU, on 1 January and 1 July 2026.
+    @Test(
+        arguments: [
+            ("GMT+2", 7200, 7200), ("GMT-0530", -19_800, -19_800), ("UTC+01", 3600, 3600),
+            ("PST", -28_800, -25_200), ("AET", 39_600, 36_000), ("IST", 19_800, 19_800),
+        ] as [(String, Int64, Int64)]
+    )
+    func `offsets and short IDs need no zone file of their own`(
+        zone: String,
+        january: Int64,
+        july: Int64
+    ) throws {
+        let offset = try #require(clock(in: zone))
+        #expect(offset(1_767_225_600) == january)
+        #expect(offset(1_782_864_000) == july)
+    }
+
+    @Test func `an old name without a file is looked up in the index`() throws {
+        let directory = try TemporaryDirectory("zones")
+        defer { directory.remove() }
+        try FileDisk().replace("\(directory.path)/Tokyo", with: tzif("JST-9"))
+        try FileDisk().replace("\(directory.path)/tzdata.zi", with: Array("L Tokyo Japan\n".utf8))
+        let offset: Int64? = clock(in: "Japan", directory: directory.path)?(2000)
+        #expect(offset == 32_400)
+    }
+
+    @Test(arguments: ["GMT+19", "GMT+530", "GMT+0160", "GMT+", "GMT++2", "gmt+2"])
+    func `a malformed offset is no zone`(zone: String) {
+        #expect(timeZoneProblem(zone) != nil)
+    }
+
     @Test func `only an unknown zone is a problem`() {
         #expect(timeZoneProblem("Europe/Paris") == nil)
         #expect(timeZoneProblem("GMT+2") == nil)
-        #expect(timeZoneProblem("Europe/Pariss")?.contains("Europe/Pariss") == true)
+        #expect(timeZoneProblem("Europe/Pariss")?.hasSuffix(#"mean "Europe/Paris"?"#) == true)
         #expect(timeZoneProblem("../zoneinfo/UTC") != nil)
     }
 }

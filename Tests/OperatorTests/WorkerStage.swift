@@ -2,11 +2,12 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import Logging
 import Machine
 import MachineOperator
 import Planning
-import Storage
+import StateFiles
 import StorageDoubles
 import Synchronization
 import Testing

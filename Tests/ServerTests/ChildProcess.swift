@@ -1,5 +1,5 @@
+import DiskIO
 import Glibc
-import Storage
 import StorageDoubles
 
 /// A program started by a test, and ended with it at the latest.

@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdClient
 import EtcdProto
 import Glibc
@@ -5,7 +6,6 @@ import Keyspace
 import KeyspaceDoubles
 import Member
 import Server
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

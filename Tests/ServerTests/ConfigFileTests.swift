@@ -1,7 +1,7 @@
+import DiskIO
 import Logging
 import Member
 import Server
-import Storage
 import Testing
 
 /// `--config-file`.

@@ -1,6 +1,6 @@
+import DiskIO
 import EtcdProto
 import Server
-import Storage
 import StorageDoubles
 import Testing
 

@@ -1,5 +1,5 @@
+import DiskIO
 import Glibc
-import Storage
 import StorageDoubles
 
 /// A socket of the kind at which systemd listens for its services.

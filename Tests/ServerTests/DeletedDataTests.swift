@@ -1,7 +1,7 @@
+import DiskIO
 import EtcdClient
 import EtcdProto
 import NIOCore
-import Storage
 import StorageDoubles
 import Testing
 

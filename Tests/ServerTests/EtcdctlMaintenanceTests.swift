@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdClient
 import EtcdProto
 import Foundation
@@ -5,7 +6,6 @@ import Glibc
 import NIOCore
 import NIOPosix
 import Server
-import Storage
 import StorageDoubles
 import TestKit
 import Testing

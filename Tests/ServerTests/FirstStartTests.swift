@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdClient
 import EtcdProto
 import Logging

@@ -1,6 +1,6 @@
+import DiskIO
 import Logging
 import Server
-import Storage
 import Testing
 
 /// `--log-outputs` and log rotation.

@@ -1,4 +1,5 @@
 import Cryptography
+import DiskIO
 import EtcdClient
 import EtcdProto
 import Foundation
@@ -9,7 +10,6 @@ import Member
 import NIOCore
 import NIOPosix
 import Server
-import Storage
 import StorageDoubles
 import SwiftProtobuf
 import TestKit

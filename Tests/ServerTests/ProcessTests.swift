@@ -1,10 +1,10 @@
+import DiskIO
 import EtcdClient
 import EtcdProto
 import Glibc
 import NIOCore
 import NIOPosix
 import Server
-import Storage
 import StorageDoubles
 import Testing
 

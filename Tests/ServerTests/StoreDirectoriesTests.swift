@@ -1,10 +1,10 @@
+import DiskIO
 import Keyspace
 import KeyspaceDoubles
 import LMDBStore
 import Member
 import Raft
 import Server
-import Storage
 import StorageDoubles
 import Testing
 

@@ -1,5 +1,5 @@
+import DiskIO
 import Glibc
-import Storage
 import StorageDoubles
 
 /// A directory of a test, removed with the last reference.

@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 import StorageDoubles
 import TestKit
 import Testing

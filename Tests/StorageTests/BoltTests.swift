@@ -1,3 +1,4 @@
+import DiskIO
 import Storage
 import StorageDoubles
 import TestKit

@@ -1,3 +1,4 @@
+import DiskIO
 import Foundation
 import Raft
 import Storage

@@ -1,3 +1,4 @@
+import DiskIO
 import Raft
 import Storage
 import StorageDoubles

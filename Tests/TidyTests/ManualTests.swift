@@ -33,6 +33,7 @@ import Testing
         ]
         let targets = [
             "Planning", "Controller", "EtcdAdmin", "Machine", "BackupJobs", "MachineOperator",
+            "MachinePorts", "OperatorMetrics", "StateFiles", "SystemClock",
         ]
         let files = try targets.flatMap(SourceTree.swift(of:))
         for file in files where !file.path.hasSuffix("Step+Kind.swift") {

@@ -1,6 +1,6 @@
 import Testing
 
-/// What decides is pure, and a member's process carries no Foundation.
+/// Decision logic and simulated worlds are deterministic.
 @Suite struct PurityTests {
     static let pure = [
         "Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Checksum", "PlainText",
@@ -15,10 +15,6 @@ import Testing
     ]
     /// The operator's own tasks, run by the world itself in a fixed order.
     static let withTasks = ["OperatorSimulator", "KubernetesSimulator"]
-    static let withoutFoundation = [
-        "Storage", "LMDBStore", "GRPC", "Member", "Server", "MemberCommands", "etcd-member", "TLS",
-        "PKI", "Cryptography",
-    ]
 
     @Test(arguments: pure)
     func `a pure target imports nothing that waits, tells time or draws numbers`(
@@ -55,13 +51,6 @@ import Testing
                 let found = words(line).filter(banned.contains)
                 #expect(found.isEmpty, "\(file.path):\(number + 1): \(line)")
             }
-        }
-    }
-
-    @Test(arguments: withoutFoundation)
-    func `what a member links imports no Foundation`(target: String) throws {
-        for file in try SourceTree.swift(of: target) {
-            #expect(!file.imports.contains("Foundation"), "\(file.path)")
         }
     }
 

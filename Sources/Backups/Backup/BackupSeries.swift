@@ -1,6 +1,6 @@
 package import ClusterAPI
+package import DiskIO
 import FoundationEssentials
-package import Storage
 
 /// The backups of one cluster in a store, of all its lives:
 ///

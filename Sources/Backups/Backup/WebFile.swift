@@ -1,5 +1,5 @@
+package import DiskIO
 import HTTPClient
-package import Storage
 
 /// A file that a web server has, such as a snapshot behind a signed link.
 package struct WebFile {

@@ -1,9 +1,12 @@
 package import Backup
 package import ClusterAPI
 package import Controller
+import DiskIO
 package import Machine
 package import Planning
+import StateFiles
 import Storage
+import SystemClock
 
 /// What is kept of a cluster's backups on this machine, `backup/` in its directory:
 ///

@@ -1,12 +1,14 @@
 package import Backup
 import ClusterAPI
 package import Controller
+import DiskIO
 import EtcdAdmin
 import EtcdClient
 package import Machine
 import NIOPosix
 import Planning
-import Storage
+import StateFiles
+import SystemClock
 
 /// Takes one backup of a cluster that serves: copies a member's database, finds out what it holds,
 /// stores it, reads it back, and lets old ones go.

@@ -1,7 +1,7 @@
 import Backup
 import ClusterAPI
-import Machine
 import Planning
+import SystemClock
 
 extension BackupSeries {
     /// How many of the newest backups that stay are test-read before any other expires.

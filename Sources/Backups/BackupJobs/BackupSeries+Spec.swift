@@ -1,8 +1,9 @@
 package import Backup
 package import ClusterAPI
 package import Controller
+import DiskIO
 package import Machine
-import Storage
+import SystemClock
 
 extension ClusterSpec.Backup {
     /// Where backups are, for people; nil where there are none.

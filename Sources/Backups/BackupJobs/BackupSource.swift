@@ -2,6 +2,7 @@ import Backup
 import ClusterAPI
 import Controller
 import Cryptography
+import DiskIO
 import EtcdAdmin
 import EtcdClient
 import Machine
@@ -9,7 +10,7 @@ import NIOCore
 import NIOPosix
 import PlainText
 import Planning
-import Storage
+import StateFiles
 
 /// The member that a backup is taken from.
 struct BackupSource: Sendable {

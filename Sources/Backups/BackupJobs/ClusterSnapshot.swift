@@ -1,6 +1,6 @@
 package import Controller
+package import DiskIO
 import Machine
-package import Storage
 
 /// What a cluster holds, or held at some moment, for whoever wants to look into it.
 package enum ClusterSnapshot {

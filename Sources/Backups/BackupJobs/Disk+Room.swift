@@ -1,6 +1,6 @@
 import ClusterAPI
+import DiskIO
 import Planning
-import Storage
 
 extension Disk {
     /// Refuses what there is no room for: members may be on the same disk, and end when it is full.

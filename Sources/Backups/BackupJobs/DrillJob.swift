@@ -2,9 +2,11 @@ import Backup
 import CLinux
 package import ClusterAPI
 package import Controller
+import DiskIO
 package import Machine
 package import Planning
-import Storage
+import StateFiles
+import SystemClock
 
 /// Finds out whether a cluster could go back, and has its status say so.
 ///

@@ -1,6 +1,6 @@
 import ClusterAPI
-import Machine
 import Synchronization
+import SystemClock
 
 /// Keeps what is told of a long work to a few times a second.
 final class Pace: Sendable {

@@ -1,7 +1,7 @@
 import Backup
 import Controller
+import DiskIO
 import NIOPosix
-import Storage
 
 /// Compresses and encrypts a spooled snapshot into the object that the store will get.
 struct Packing: Sendable {

@@ -1,8 +1,9 @@
 package import Backup
 package import ClusterAPI
 package import Controller
+import DiskIO
 package import Machine
-import Storage
+import StateFiles
 
 /// A cluster's keyspace as it was at some moment, for whoever wants to look into it.
 package struct PastSnapshot {

@@ -1,7 +1,9 @@
 package import Controller
+package import DiskIO
 import Glibc
 package import Machine
-package import Storage
+import StateFiles
+import SystemClock
 
 /// A snapshot that `restore` reads from a pipe. The operator cannot read that pipe and may start
 /// much later, so a copy stays in the cluster's directory until the restore has finished.

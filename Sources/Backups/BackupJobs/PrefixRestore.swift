@@ -1,11 +1,12 @@
 package import Controller
+import DiskIO
 import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import FoundationEssentials
 package import Machine
 import NIOPosix
-import Storage
+import StateFiles
 
 /// Puts the keys that begin with a prefix back to what they were at another moment, as new writes
 /// to the cluster that serves. The usual accident is one prefix.

@@ -1,9 +1,10 @@
 package import Controller
+import DiskIO
 import EtcdAdmin
 package import Machine
 import NIOPosix
 import Planning
-import Storage
+import StateFiles
 
 /// What a cluster holds now, as the member has it that has least to do.
 package struct PresentSnapshot {

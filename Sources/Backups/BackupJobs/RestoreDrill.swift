@@ -1,6 +1,7 @@
 import Backup
 package import ClusterAPI
 package import Controller
+import DiskIO
 import EtcdAdmin
 import EtcdClient
 import EtcdProto
@@ -9,8 +10,9 @@ import Machine
 import NIOCore
 import NIOPosix
 package import Planning
-import Storage
+import StateFiles
 import Synchronization
+import SystemClock
 
 /// Restores what a cluster held at some moment into a member that serves nobody, and finds out
 /// whether it has all of it and takes writes.

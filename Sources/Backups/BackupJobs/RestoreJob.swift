@@ -1,9 +1,11 @@
 import Backup
 package import ClusterAPI
 package import Controller
+import DiskIO
 package import Machine
 package import Planning
-import Storage
+import StateFiles
+import SystemClock
 
 /// Fetches the snapshot that a restore begins with, and finds out that it is whole, while the
 /// members serve on.

@@ -1,9 +1,10 @@
 import Backup
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import Planning
-import Storage
+import StateFiles
 
 /// What a restore goes on from.
 enum RestoreSource {

@@ -1,8 +1,9 @@
 import ClusterAPI
 package import Controller
+import DiskIO
 package import Machine
 package import Planning
-import Storage
+import StateFiles
 
 /// What a cluster held when a restore put something else in its place: a snapshot file in
 /// `backup/safety`, and this beside it. The next backup takes it into the store.

@@ -1,7 +1,7 @@
 import Backup
 package import Controller
-import Machine
-import Storage
+import DiskIO
+import StateFiles
 
 /// A snapshot file that a user supplied, which may be compressed, damaged or no snapshot at all.
 struct SnapshotInput {

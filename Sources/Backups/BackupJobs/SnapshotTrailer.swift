@@ -1,6 +1,6 @@
 import Controller
-import Machine
-import Storage
+import DiskIO
+import StateFiles
 
 /// The SHA-256 at the end of etcd's snapshot files, over all that is before it.
 enum SnapshotTrailer {

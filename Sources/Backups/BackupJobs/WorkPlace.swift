@@ -1,7 +1,8 @@
 import Backup
 import Controller
+import DiskIO
 import Machine
-import Storage
+import StateFiles
 
 /// A folder in which one process works at a time, and others see how far it is:
 ///

@@ -1,6 +1,8 @@
 package import Controller
+import DiskIO
 package import Machine
-import Storage
+import StateFiles
+import SystemClock
 
 /// Where a writer of backups works, as it stands in the store: to know a copy of the machine or of
 /// the folder (safety rule 29), and what was written here before everything here was lost.

@@ -1,6 +1,6 @@
 import EtcdClient
-import Foundation
 import GRPC
+import Glibc
 import NIOCore
 import NIOPosix
 import Synchronization

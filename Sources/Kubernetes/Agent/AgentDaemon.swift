@@ -1,10 +1,13 @@
+package import AgentProtocol
 import AgentServer
 import Controller
+import DiskIO
 package import Logging
 import Machine
 import Planning
-import Storage
+import StateFiles
 import Synchronization
+import SystemClock
 
 /// The first process of a member's container: a `MemberAgent` with its servers and periodic work.
 package final class AgentDaemon: Sendable {

@@ -1,9 +1,11 @@
+import AgentProtocol
 import Controller
 import Cryptography
+import DiskIO
 import Machine
 import PlainText
 import Planning
-import Storage
+import StateFiles
 
 /// A member's volume, laid out as a state directory with one cluster and one member.
 struct AgentVolume: Sendable {

@@ -1,3 +1,4 @@
+import AgentProtocol
 import ClusterAPI
 import Controller
 import Planning

@@ -1,5 +1,6 @@
+import AgentProtocol
 import Controller
-import Machine
+import StateFiles
 import Synchronization
 
 extension MemberAgent {

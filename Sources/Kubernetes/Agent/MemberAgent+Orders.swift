@@ -1,8 +1,9 @@
+package import AgentProtocol
 import ClusterAPI
 package import Controller
 import Logging
 import Machine
-import MachineOperator
+import MachinePorts
 import Planning
 import Synchronization
 

@@ -1,10 +1,11 @@
+package import AgentProtocol
 import ClusterAPI
 package import Controller
+import DiskIO
 package import Logging
 package import Machine
-import MachineOperator
+import MachinePorts
 import Planning
-import Storage
 import Synchronization
 
 /// Runs one member on one volume, as the operator orders. Its methods may block on the volume.

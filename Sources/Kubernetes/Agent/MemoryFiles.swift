@@ -1,37 +1,12 @@
+import AgentProtocol
 import Controller
 import Credentials
+import DiskIO
 import Machine
-import Storage
-
-/// The content of a file with a key or a password.
-package struct SecretText: Hashable, Sendable, Codable, Redacted {
-    package let text: String
-
-    package init(_ text: String) {
-        self.text = text
-    }
-}
-
-/// What the work Pod's jobs connect to members with. A nil field keeps what the agent has, so that
-/// jobs go on working while the operator cannot read a Secret.
-package struct JobCredentials: Hashable, Sendable, Codable {
-    /// The CAs by which clients verify members, as PEM.
-    package var authorities: String?
-    /// The operator's client certificate and its key, as PEM.
-    package var identity: SecretText?
-    /// `RootUsers.file`.
-    package var rootUsers: SecretText?
-    /// `NAME:PASSWORD` from `spec.auth.credentialsSecretRef`.
-    package var user: SecretText?
-
-    package init() {}
-}
+import StateFiles
 
 /// Keys and passwords in a Pod's shared memory, which outlives a container and reaches no volume.
 struct MemoryFiles: Sendable {
-    /// The jobs' `spec.auth.credentialsFile`.
-    static let userPath = WorkMounts.copiesPath + "/etcd-user"
-
     let directory: ClusterDirectory
 
     private var disk: any Disk { directory.disk }
@@ -45,7 +20,9 @@ struct MemoryFiles: Sendable {
             try store(identity.text, as: "operator.pem", linkedFrom: pki.operatorIdentity)
         }
         if let users = credentials.rootUsers { try store(rootUsers: users) }
-        if let user = credentials.user { try disk.update(Self.userPath, to: Array(user.text.utf8)) }
+        if let user = credentials.user {
+            try disk.update(WorkMounts.userPath, to: Array(user.text.utf8))
+        }
     }
 
     /// Jobs log in with this file, and a seed is restored with it.

@@ -1,7 +1,9 @@
+import AgentProtocol
 import Controller
+import DiskIO
 import Logging
 import Machine
-import Storage
+import StateFiles
 
 /// What an agent must remember of its orders when its container restarts.
 ///

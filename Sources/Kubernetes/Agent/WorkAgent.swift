@@ -1,10 +1,11 @@
+package import AgentProtocol
 import BackupJobs
 import ClusterAPI
 package import Controller
+import DiskIO
 package import Logging
 package import Machine
 import Planning
-import Storage
 import Synchronization
 
 /// Runs a cluster's backup jobs on the work volume, as the operator orders. Its methods may block

@@ -1,10 +1,13 @@
+import AgentProtocol
 import AgentServer
 import Controller
+import DiskIO
 package import Logging
 import Machine
-import MachineOperator
-import Storage
+import MachinePorts
+import StateFiles
 import Synchronization
+import SystemClock
 
 /// The first process of a work Pod: a `WorkAgent` with its servers and periodic work.
 package final class WorkDaemon: Sendable {

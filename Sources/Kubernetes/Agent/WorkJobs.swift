@@ -1,3 +1,4 @@
+import AgentProtocol
 import Controller
 import Logging
 import Planning

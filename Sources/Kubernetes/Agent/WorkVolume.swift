@@ -1,9 +1,11 @@
+import AgentProtocol
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import Planning
-import Storage
+import StateFiles
 
 /// A work Pod's volume, laid out as a state directory with one cluster and no member.
 struct WorkVolume: Sendable {

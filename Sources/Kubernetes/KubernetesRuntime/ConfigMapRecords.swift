@@ -2,8 +2,8 @@ package import ClusterAPI
 package import Controller
 package import KubernetesAPI
 package import Logging
-import Machine
 package import Planning
+import StateFiles
 import Synchronization
 
 /// Stores a cluster's record in the ConfigMap `<cluster>-record`, which has no owner and so

@@ -2,8 +2,8 @@ import ClusterAPI
 package import Controller
 package import KubernetesAPI
 package import Logging
-import Machine
 import Planning
+import StateFiles
 import Synchronization
 
 extension MetadataKey {

@@ -1,7 +1,7 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
-import Machine
+import StateFiles
 import Synchronization
 
 /// Keeps the end of a cluster's journal in the ConfigMap `<cluster>-journal`, as JSON lines.

@@ -1,7 +1,7 @@
 package import ClusterAPI
 package import KubernetesAPI
-import Machine
-import MachineOperator
+import OperatorMetrics
+import StateFiles
 
 /// The metrics of one operator replica.
 package enum KubernetesMetrics {

@@ -1,10 +1,10 @@
 package import Controller
 package import KubernetesAPI
 package import Logging
-import Machine
-package import MachineOperator
 import NIOPosix
+package import OperatorMetrics
 import StatusPage
+import SystemClock
 
 /// The operator on Kubernetes. It reconciles EtcdClusters while it holds a Lease.
 package struct KubernetesOperator: Sendable {

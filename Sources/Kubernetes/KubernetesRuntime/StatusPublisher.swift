@@ -2,8 +2,8 @@ import ClusterAPI
 import Controller
 import KubernetesAPI
 import Logging
-import Machine
 import Planning
+import StateFiles
 import Synchronization
 
 /// Writes an EtcdCluster's status subresource and its Events.

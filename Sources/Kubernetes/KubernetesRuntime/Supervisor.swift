@@ -3,10 +3,10 @@ import Controller
 import EtcdAdmin
 import KubernetesAPI
 import Logging
-import Machine
 import NIOPosix
 import Planning
 import Synchronization
+import SystemClock
 
 /// Runs one worker for each EtcdCluster, and triggers it when the cluster's objects change.
 final class Supervisor: Sendable {

@@ -1,5 +1,5 @@
 package import EtcdProto
-import Foundation
+import FoundationEssentials
 import GRPC
 import NIOCore
 import SwiftProtobuf

@@ -1,6 +1,6 @@
 import CLinux
 package import ClusterAPI
-package import Controller
+import DiskIO
 import Glibc
 
 /// An environment variable; nil when it is unset or empty.
@@ -76,17 +76,6 @@ package func raiseFileLimit() {
     _ = clinux_raise_descriptors()
 }
 
-/// The number of the user in whose name this program acts.
-package func effectiveUser() -> UInt32 {
-    geteuid()
-}
-
-/// The user that a file belongs to; nil when that cannot be told.
-package func owner(of path: String) -> UInt32? {
-    var info = stat()
-    return unsafe stat(path, &info) == 0 ? info.st_uid : nil
-}
-
 /// Mode 0600. The folder is already the owner's alone; this is for whoever opens it up.
 package func restrictToOwner(_ path: String) {
     _ = unsafe chmod(path, 0o600)
@@ -106,33 +95,6 @@ package func absolutePath(_ path: String) -> String {
 package func systemMessage(_ number: Int32) -> String {
     guard let text = unsafe strerror(number) else { return "error \(number)" }
     return unsafe String(cString: text)
-}
-
-/// The wall clock in nanoseconds since 1970.
-package func wallNanoseconds() -> Int64 {
-    var now = timespec()
-    // It cannot fail for this clock.
-    _ = unsafe clock_gettime(CLOCK_REALTIME, &now)
-    return Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec)
-}
-
-/// The wall clock, to the millisecond: finer is noise in a status.
-package func wallNow() -> Timestamp {
-    let nanoseconds = wallNanoseconds()
-    return Timestamp(
-        seconds: nanoseconds / 1_000_000_000,
-        nanoseconds: Int32(nanoseconds % 1_000_000_000 / 1_000_000 * 1_000_000)
-    )
-}
-
-/// A moment on the clock that never goes back and goes on during sleep.
-package func monotonicNow() -> Duration {
-    ContinuousClock.now - Environment.start
-}
-
-private enum Environment {
-    // A fixed point well in the past, so that differences with it stay positive.
-    static let start = ContinuousClock.now - .seconds(1)
 }
 
 extension Timestamp {
@@ -155,12 +117,4 @@ extension Timestamp {
 func permissions(of path: String) -> UInt32? {
     var info = stat()
     return unsafe stat(path, &info) == 0 ? info.st_mode & 0o7777 : nil
-}
-
-extension Clocks {
-    package static let machine = Clocks(
-        monotonicNow: Machine.monotonicNow,
-        wallNow: Machine.wallNow,
-        utcOffsets: { $0.offsets() }
-    )
 }

@@ -1,15 +1,18 @@
 import BackupJobs
 import ClusterAPI
 package import Controller
+import DiskIO
 import EtcdAdmin
 import EtcdClient
 package import Logging
 package import Machine
+import MachinePorts
 import NIOCore
 import NIOPosix
+import OperatorMetrics
 import Planning
-import Storage
 import Synchronization
+import SystemClock
 
 /// The operator on one machine: keeps what the spec files declare running, until it is told to
 /// end. Its end leaves the members serving, unless `stopOnExit` is set.

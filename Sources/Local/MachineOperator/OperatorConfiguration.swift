@@ -1,4 +1,6 @@
+import DiskIO
 import Machine
+package import OperatorMetrics
 
 /// What a local operator is started with.
 package struct OperatorConfiguration: Hashable, Sendable {

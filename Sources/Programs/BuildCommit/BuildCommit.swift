@@ -1,4 +1,4 @@
-/// The commit that was checked out during the build, or `unknown` without a git checkout.
+/// `BUILD_COMMIT` or the commit that was checked out during the build; `unknown` without either.
 ///
 /// The attribute keeps the value out of the module's interface, so that a new commit recompiles
 /// only this module.

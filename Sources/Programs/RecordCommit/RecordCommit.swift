@@ -10,7 +10,7 @@ struct RecordCommit: BuildToolPlugin {
     /// Leaves an unchanged file alone, so that nothing is compiled again. `--git-dir` keeps git
     /// from reporting the commit of an unrelated repository in a parent directory.
     private static let script = #"""
-        commit=$(git --git-dir="$1" rev-parse --verify --quiet HEAD 2>/dev/null)
+        commit=${3:-$(git --git-dir="$1" rev-parse --verify --quiet HEAD 2>/dev/null)}
         line="func recordedCommit() -> String { \"${commit:-unknown}\" }"
         [ "$line" = "$(cat "$2" 2>/dev/null)" ] || echo "$line" >"$2"
         """#
@@ -18,10 +18,12 @@ struct RecordCommit: BuildToolPlugin {
     func createBuildCommands(context: PluginContext, target: any Target) -> [Command] {
         let git = context.package.directoryURL.appendingPathComponent(".git")
         let output = context.pluginWorkDirectoryURL.appendingPathComponent("RecordedCommit.swift")
+        // For builds without a checkout, as in the Dockerfile.
+        let named = ProcessInfo.processInfo.environment["BUILD_COMMIT"] ?? ""
         let command = Command.buildCommand(
             displayName: "Recording the commit",
             executable: URL(fileURLWithPath: "/bin/sh"),
-            arguments: ["-c", Self.script, "sh", git.path, output.path],
+            arguments: ["-c", Self.script, "sh", git.path, output.path, named],
             environment: [:],
             inputFiles: inputs(of: git),
             outputFiles: [output]

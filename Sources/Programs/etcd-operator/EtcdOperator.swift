@@ -1,6 +1,6 @@
 import ArgumentParser
+import DiskIO
 import Glibc
-import Storage
 import Synchronization
 
 /// The command line. One verb is one file in Commands/; what they print is made in Output/.

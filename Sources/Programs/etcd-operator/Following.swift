@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Machine
+import SystemClock
 
 /// Whether a command goes on.
 struct WatchOptions: ParsableArguments {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Controller
 import Machine
 import MachineOperator
+import SystemClock
 
 /// Whether an operator is at work on a state directory. For notes only: it may end or begin at any
 /// moment.

@@ -3,6 +3,7 @@ import Controller
 import Machine
 import MachineOperator
 import Planning
+import SystemClock
 
 /// What edits of specs would do to the clusters of a state directory, judged as the operator does.
 struct Preview {

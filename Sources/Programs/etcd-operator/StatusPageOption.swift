@@ -1,5 +1,5 @@
 import ArgumentParser
-import MachineOperator
+import OperatorMetrics
 
 /// `--status-page`, for the commands that run an operator.
 struct StatusPageOption: ParsableArguments {

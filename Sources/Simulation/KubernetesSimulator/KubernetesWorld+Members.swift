@@ -1,3 +1,4 @@
+import DiskIO
 import Machine
 import OperatorSimulator
 import Planning

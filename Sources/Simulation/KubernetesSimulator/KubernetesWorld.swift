@@ -2,11 +2,11 @@ import ClusterAPI
 import Controller
 import KubernetesAPI
 import Logging
-import Machine
 import OperatorSimulator
 import Planning
 import SeededRandom
 import SimulationKit
+import StateFiles
 
 /// A Kubernetes cluster with one EtcdCluster. The operator and the agents are real; the control
 /// plane, the kubelets and the members are models. Times are in microseconds.

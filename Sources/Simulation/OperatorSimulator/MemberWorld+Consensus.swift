@@ -1,4 +1,5 @@
 import Controller
+import DiskIO
 import Planning
 import Raft
 import SeededRandom

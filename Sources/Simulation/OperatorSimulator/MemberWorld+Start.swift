@@ -1,5 +1,5 @@
+package import DiskIO
 import Planning
-package import Storage
 
 /// The files that a simulated member creates when it starts.
 extension MemberWorld {

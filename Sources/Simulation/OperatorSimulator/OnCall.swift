@@ -1,7 +1,7 @@
 import ClusterAPI
+import DiskIO
 import Planning
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// Somebody who reads the cluster's status now and then, and does what it and the runbook say where

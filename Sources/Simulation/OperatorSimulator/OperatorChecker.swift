@@ -1,5 +1,6 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Planning
 import SimulationKit
 import Storage

@@ -1,9 +1,9 @@
 import Controller
+import DiskIO
 import Planning
 import Raft
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// What happens to a world of the operator, as the schedule says.

@@ -1,4 +1,5 @@
 import ClusterAPI
+import DiskIO
 import Planning
 import Storage
 import StorageDoubles

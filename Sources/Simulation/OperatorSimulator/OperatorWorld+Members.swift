@@ -1,3 +1,4 @@
+import DiskIO
 import Planning
 import SimulationKit
 import Storage

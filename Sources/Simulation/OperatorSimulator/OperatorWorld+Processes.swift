@@ -1,8 +1,8 @@
+import DiskIO
 import Machine
 import Planning
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 extension OperatorWorld {

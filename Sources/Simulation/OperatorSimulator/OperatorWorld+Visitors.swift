@@ -1,7 +1,7 @@
+import DiskIO
 import Planning
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// Voters that somebody adds to the operator's cluster by hand. Some start theirs and keep it

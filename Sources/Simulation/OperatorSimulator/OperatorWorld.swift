@@ -1,12 +1,12 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Logging
 import Machine
 import MachineOperator
 import Planning
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// A machine on which the real operator works: its planner, its observer, its executor and its

@@ -1,3 +1,4 @@
+package import DiskIO
 import EtcdProto
 import Raft
 package import Storage

@@ -1,10 +1,10 @@
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import Planning
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// Fetches what restores begin with, by the real `RestoreJob`, in a process of its own: it lives on

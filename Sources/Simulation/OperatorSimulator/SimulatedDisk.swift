@@ -1,7 +1,7 @@
+import DiskIO
 import Planning
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// The disk as one run of the operator sees it: it may die at any change, and what it looks for may

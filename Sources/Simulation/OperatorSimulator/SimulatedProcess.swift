@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 import StorageDoubles
 
 /// A process of the world that runs a member's program.

@@ -1,4 +1,5 @@
 import Controller
+import DiskIO
 import Machine
 import Planning
 import SimulationKit

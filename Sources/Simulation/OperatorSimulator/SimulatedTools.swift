@@ -1,10 +1,11 @@
 package import ClusterAPI
 package import Controller
+package import DiskIO
 package import Machine
 package import Planning
 import Raft
 package import SimulationKit
-package import Storage
+import Storage
 
 /// The programs that work on data at rest, and where programs come from.
 package struct SimulatedTools: RecoveryTools, ProgramStore {

@@ -1,4 +1,5 @@
-package import Storage
+package import DiskIO
+import Storage
 
 /// A disk in memory that loses power.
 ///

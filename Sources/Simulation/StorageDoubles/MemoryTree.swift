@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 
 /// The files and directories of a `MemoryDisk`, as they are and as they would be without power.
 struct MemoryTree {

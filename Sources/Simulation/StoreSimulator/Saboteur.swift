@@ -1,6 +1,6 @@
+import DiskIO
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// A world as the saboteur sees it: machines in which something can be broken.

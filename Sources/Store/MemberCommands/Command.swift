@@ -1,5 +1,5 @@
+import DiskIO
 package import Server
-import Storage
 
 /// One thing that `etcd-member` does for people besides being a member, such as
 /// `etcd-member snapshot status FILE`.

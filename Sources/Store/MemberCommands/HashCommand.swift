@@ -1,10 +1,10 @@
+import DiskIO
 import EtcdProto
 import FoundationEssentials
 import Keyspace
 import LMDBStore
 import Member
 import Server
-import Storage
 
 /// `hashkv`: the checksum by which members compare themselves, of files that nobody serves.
 enum HashCommand {

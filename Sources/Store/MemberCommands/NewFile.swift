@@ -1,5 +1,5 @@
+import DiskIO
 import Server
-import Storage
 
 /// A file that appears under its name when it is complete and durable.
 enum NewFile {

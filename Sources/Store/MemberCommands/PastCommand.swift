@@ -1,8 +1,8 @@
+import DiskIO
 import EtcdProto
 import Keyspace
 import Member
 import Server
-import Storage
 import SwiftProtobuf
 
 /// `snapshot at`: a snapshot that nobody has taken.

@@ -1,7 +1,7 @@
+import DiskIO
 import Keyspace
 import Member
 import Server
-import Storage
 
 /// The file of `snapshot restore --set-root-users`: one `name:password` on each line.
 enum RootUsersFile {

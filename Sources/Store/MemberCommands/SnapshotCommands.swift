@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdProto
 import Keyspace
 import Member

@@ -1,4 +1,5 @@
 import Checksum
+import DiskIO
 import EtcdProto
 import FoundationEssentials
 import Keyspace
@@ -6,7 +7,6 @@ import Member
 import PlainText
 import Raft
 import Server
-import Storage
 import SwiftProtobuf
 
 /// The files that a real etcd has where a member of ours has LMDB, as `etcdutl snapshot restore`

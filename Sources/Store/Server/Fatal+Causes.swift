@@ -1,3 +1,4 @@
+package import DiskIO
 package import Keyspace
 package import Member
 import Raft

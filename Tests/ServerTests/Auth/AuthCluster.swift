@@ -1,9 +1,9 @@
+import DiskIO
 import EtcdProto
 import GRPC
 import Glibc
 import NIOCore
 import NIOPosix
-import Storage
 import SwiftProtobuf
 import TestKit
 import Testing

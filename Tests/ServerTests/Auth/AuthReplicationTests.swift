@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdClient
 import EtcdProto
 import GRPC
@@ -6,7 +7,6 @@ import KeyspaceDoubles
 import Member
 import NIOHTTP1
 import Server
-import Storage
 import TestKit
 import Testing
 

@@ -1,7 +1,7 @@
+import DiskIO
 import EtcdClient
 import PKI
 import Server
-import Storage
 import Testing
 
 extension RunningMembers {

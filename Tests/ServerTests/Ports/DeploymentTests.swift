@@ -1,5 +1,5 @@
+import DiskIO
 import EtcdClient
-import Storage
 import TestKit
 import Testing
 

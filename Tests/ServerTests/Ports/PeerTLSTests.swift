@@ -1,10 +1,10 @@
+import DiskIO
 import EtcdClient
 import EtcdProto
 import FoundationEssentials
 import NIOCore
 import PKI
 import Server
-import Storage
 import TestKit
 import Testing
 

@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 
 /// Decodes data piece by piece, in bounded memory.
 protocol PieceDecoder: AnyObject {

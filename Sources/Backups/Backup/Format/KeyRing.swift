@@ -1,7 +1,7 @@
 import Cryptography
+package import DiskIO
 import FoundationEssentials
 import PlainText
-package import Storage
 
 /// Keys for backups, from a file with one on each line: 32 random bytes in Base64, as
 /// `openssl rand -base64 32` prints them. The first one seals, all of them open, so that a key is

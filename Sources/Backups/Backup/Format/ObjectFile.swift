@@ -1,6 +1,6 @@
 import Cryptography
+package import DiskIO
 import PlainText
-package import Storage
 
 /// A snapshot file on its way into a store and back: compressed, then sealed if there is a key.
 ///

@@ -1,4 +1,4 @@
-package import Storage
+package import DiskIO
 
 /// A file that holds an etcd snapshot: plain, compressed with gzip, zlib or zstd, or in a zip
 /// archive. The format is detected by content, because pipes and URLs have no file extension.

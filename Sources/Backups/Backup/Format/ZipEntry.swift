@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 
 /// A file in a zip archive.
 struct ZipEntry {

@@ -1,5 +1,5 @@
 package import ClusterAPI
-package import Storage
+package import DiskIO
 
 /// Backups in a folder, most often on another disk or a mounted share.
 package struct FolderStore: ObjectStore {

@@ -1,5 +1,5 @@
 package import ClusterAPI
-package import Storage
+package import DiskIO
 
 /// Where backups are kept: objects with names such as `default/orders/1f2e-1/full-1.json`, which
 /// are written once and never changed.

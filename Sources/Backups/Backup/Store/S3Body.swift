@@ -1,8 +1,8 @@
 import Cryptography
+import DiskIO
 import FoundationEssentials
 import HTTPClient
 import PlainText
-import Storage
 
 /// The body of an S3 request, with its checksums.
 struct S3Body {

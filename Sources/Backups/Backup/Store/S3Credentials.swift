@@ -1,6 +1,6 @@
 package import ClusterAPI
+package import DiskIO
 import PlainText
-package import Storage
 
 /// Finds and renews the credentials for S3.
 ///

@@ -1,5 +1,5 @@
+import DiskIO
 import HTTPClient
-import Storage
 
 /// Uploads a file in parts, each of which is retried by itself.
 struct S3MultipartUpload {

@@ -1,6 +1,6 @@
 package import ClusterAPI
+package import DiskIO
 import HTTPClient
-package import Storage
 
 /// Stores backups in a bucket of Amazon S3 or a compatible service.
 ///

@@ -1,13 +1,14 @@
-import Foundation
-import FoundationXML
+private import CExpat
 
-/// What a store answers, as elements in elements. Anything else of XML is left out.
+/// The elements and text of a store's response. Attributes and namespaces are dropped.
 final class XMLTree {
     let name: String
-    private(set) var text = ""
     private(set) var children: [XMLTree] = []
+    private var utf8: [UInt8] = []
 
     private init(name: String) { self.name = name }
+
+    var text: String { String(decoding: utf8, as: UTF8.self) }
 
     /// The text of the first element of that name in this one.
     subscript(name: String) -> String? { child(name)?.text }
@@ -16,49 +17,56 @@ final class XMLTree {
         children.first { $0.name == name }
     }
 
-    /// Nil for what is no XML, or deeper than any answer.
+    /// Nil if the bytes are not XML, or are nested deeper than any response.
     convenience init?(_ bytes: [UInt8]) {
-        let reader = Reader()
         // Some stores send whitespace to keep the connection open while they complete an upload.
-        let document = bytes.drop { $0 <= UInt8(ascii: " ") }
-        let parser = XMLParser(data: Data(document))
-        parser.shouldProcessNamespaces = true
-        parser.delegate = reader
-        guard parser.parse(), let root = reader.root else { return nil }
+        let document = bytes.drop { $0 <= UInt8(ascii: " ") }.map { CChar(bitPattern: $0) }
+        guard let root = Reader.root(of: document) else { return nil }
         self.init(name: root.name)
-        (text, children) = (root.text, root.children)
+        (utf8, children) = (root.utf8, root.children)
     }
 
-    private final class Reader: NSObject, XMLParserDelegate {
-        private static let depthMax = 16
-        var root: XMLTree?
+    /// Builds the tree from Expat's callbacks.
+    private final class Reader {
+        private static let maxDepth = 16
+        private var root: XMLTree?
         private var open: [XMLTree] = []
+        private var isTooDeep = false
 
-        func parser(
-            _ parser: XMLParser,
-            didStartElement name: String,
-            namespaceURI: String?,
-            qualifiedName: String?,
-            attributes: [String: String]
-        ) {
-            guard open.count < Reader.depthMax else { return parser.abortParsing() }
-            let element = XMLTree(name: name)
+        static func root(of document: [CChar]) -> XMLTree? {
+            guard let count = Int32(exactly: document.count),
+                let parser = unsafe XML_ParserCreate(nil)
+            else { return nil }
+            defer { unsafe XML_ParserFree(parser) }
+            let reader = Reader()
+            unsafe XML_SetUserData(parser, Unmanaged.passUnretained(reader).toOpaque())
+            unsafe XML_SetStartElementHandler(parser) { context, name, _ in
+                guard let name = unsafe name else { return }
+                unsafe Reader.of(context)?.start(String(cString: name))
+            }
+            unsafe XML_SetEndElementHandler(parser) { context, _ in
+                _ = unsafe Reader.of(context)?.open.popLast()
+            }
+            unsafe XML_SetCharacterDataHandler(parser) { context, text, count in
+                let bytes = unsafe Array(UnsafeRawBufferPointer(start: text, count: Int(count)))
+                unsafe Reader.of(context)?.open.last?.utf8 += bytes
+            }
+            let status = unsafe XML_Parse(parser, document, count, 1)
+            return status == XML_STATUS_OK && !reader.isTooDeep ? reader.root : nil
+        }
+
+        private static func of(_ context: UnsafeMutableRawPointer?) -> Reader? {
+            guard let context = unsafe context else { return nil }
+            return unsafe Unmanaged<Reader>.fromOpaque(context).takeUnretainedValue()
+        }
+
+        private func start(_ qualifiedName: String) {
+            if open.count == Self.maxDepth { isTooDeep = true }
+            if isTooDeep { return }
+            let element = XMLTree(name: String(qualifiedName.split(separator: ":").last ?? ""))
             open.last?.children.append(element)
             root = root ?? element
             open.append(element)
-        }
-
-        func parser(_ parser: XMLParser, foundCharacters text: String) {
-            open.last?.text += text
-        }
-
-        func parser(
-            _ parser: XMLParser,
-            didEndElement name: String,
-            namespaceURI: String?,
-            qualifiedName: String?
-        ) {
-            open.removeLast()
         }
     }
 }

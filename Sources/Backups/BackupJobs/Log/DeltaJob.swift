@@ -1,6 +1,7 @@
 import Backup
 import ClusterAPI
 package import Controller
+import DiskIO
 import EtcdAdmin
 import EtcdClient
 import EtcdProto
@@ -9,7 +10,6 @@ import Glibc
 package import Machine
 import NIOPosix
 import Planning
-import Storage
 
 /// Saves every change of a cluster as it happens, until its spec says otherwise or something is in
 /// the way (safety rules 24 to 26).

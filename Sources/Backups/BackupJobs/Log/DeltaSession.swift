@@ -6,6 +6,7 @@ import EtcdProto
 import FoundationEssentials
 import Machine
 import Planning
+import SystemClock
 
 /// One watch on one member, and all that is done with what it tells.
 struct DeltaSession: Sendable {

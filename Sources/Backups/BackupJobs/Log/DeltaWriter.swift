@@ -1,13 +1,15 @@
 import Backup
 import ClusterAPI
 import Controller
+import DiskIO
 import EtcdProto
 import Machine
 import NIOPosix
 import Planning
-import Storage
+import StateFiles
 import SwiftProtobuf
 import Synchronization
+import SystemClock
 
 /// A linearizable read of a cluster's revision.
 struct ClusterRead: Sendable {

@@ -1,8 +1,9 @@
 import Backup
 package import ClusterAPI
+import DiskIO
 package import Machine
 import Planning
-import Storage
+import StateFiles
 
 /// What is kept of a cluster's delta log on this machine, `backup/log/` in its directory:
 ///

@@ -1,9 +1,10 @@
 package import Backup
 package import ClusterAPI
 package import Controller
+import DiskIO
 import EtcdProto
 import Machine
-import Storage
+import StateFiles
 
 /// A revision between full backups, and what brings the cluster there.
 package struct LogTarget: Sendable {

@@ -1,6 +1,6 @@
 import Backup
 import ClusterAPI
-import Storage
+import DiskIO
 
 /// A store together with the parts of the delta log that it has not taken yet and that wait on this
 /// machine: to be read from.

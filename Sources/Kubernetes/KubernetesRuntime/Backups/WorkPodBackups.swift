@@ -1,4 +1,4 @@
-import Agent
+import AgentProtocol
 package import ClusterAPI
 package import Controller
 package import Planning

@@ -1,4 +1,4 @@
-package import Agent
+package import AgentProtocol
 package import ClusterAPI
 package import Controller
 package import KubernetesAPI

@@ -1,4 +1,4 @@
-import Agent
+import AgentProtocol
 package import ClusterAPI
 package import KubernetesAPI
 package import Planning

@@ -1,4 +1,4 @@
-import Agent
+import AgentProtocol
 import KubernetesAPI
 import Planning
 

@@ -1,4 +1,4 @@
-import Agent
+import AgentProtocol
 import ClusterAPI
 package import Controller
 import KubernetesAPI

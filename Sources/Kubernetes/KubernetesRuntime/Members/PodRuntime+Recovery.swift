@@ -1,4 +1,4 @@
-import Agent
+import AgentProtocol
 package import Controller
 import KubernetesAPI
 package import Planning

@@ -1,4 +1,4 @@
-import Agent
+import AgentProtocol
 import Controller
 import KubernetesAPI
 package import Planning

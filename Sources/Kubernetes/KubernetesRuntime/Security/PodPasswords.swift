@@ -1,9 +1,9 @@
 package import ClusterAPI
 package import Controller
 import Credentials
+import EtcdAdmin
 import EtcdClient
 import KubernetesAPI
-import Machine
 import Planning
 import Synchronization
 

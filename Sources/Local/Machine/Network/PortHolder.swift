@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 
 /// Finds the process that listens on a port, for messages: `/proc/net/tcp` gives the socket,
 /// `/proc/<pid>/fd` its owner.

@@ -1,6 +1,6 @@
 import Cryptography
+import DiskIO
 import PlainText
-import Storage
 
 /// The Swift libraries that `.ci/package` puts beside a binary, in `BINARY-runtime/HASH`. The
 /// binary loads them relative to its own path, and they have no stable ABI, so a pinned binary

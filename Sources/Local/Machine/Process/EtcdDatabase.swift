@@ -1,6 +1,8 @@
 package import ClusterAPI
 package import Controller
-package import Storage
+package import DiskIO
+import StateFiles
+import Storage
 
 /// Reads metadata from the bbolt database of a stopped upstream etcd member.
 package struct EtcdDatabase: Sendable {

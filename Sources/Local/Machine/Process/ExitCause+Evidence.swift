@@ -1,5 +1,6 @@
+package import DiskIO
 package import Planning
-package import Storage
+import Storage
 
 extension ExitCause {
     /// The cause by the status and the last words, and by the files where these leave it open.

@@ -1,9 +1,10 @@
 import CLinux
 package import Controller
+import DiskIO
 import Glibc
 package import Planning
-import Storage
 import Synchronization
+import SystemClock
 
 /// The processes of the members on this machine.
 ///

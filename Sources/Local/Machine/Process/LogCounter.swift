@@ -1,4 +1,4 @@
-package import Storage
+package import DiskIO
 
 /// Counts the lines with certain words that a growing log gains from when it is first looked at.
 ///

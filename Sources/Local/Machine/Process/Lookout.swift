@@ -1,9 +1,10 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Dispatch
 import Planning
-import Storage
 import Synchronization
+import SystemClock
 
 /// Looks at the processes of the machine, for whoever must not wait for a file system that hangs,
 /// or for a process that waits for one.

@@ -1,6 +1,7 @@
 package import Controller
+package import DiskIO
 import Glibc
-package import Storage
+import StateFiles
 
 /// A member's standard output and error in a file of bounded size.
 ///

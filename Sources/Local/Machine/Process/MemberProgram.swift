@@ -1,12 +1,13 @@
-import Backup
 package import ClusterAPI
 package import Controller
 import Cryptography
+package import DiskIO
 import Glibc
 import PlainText
 import Planning
-package import Storage
+import StateFiles
 import Synchronization
+import SystemClock
 
 extension ProgramStore {
     /// Searches PATH for a binary that is named without a directory.

@@ -1,5 +1,5 @@
+import DiskIO
 import Glibc
-import Storage
 
 /// Reaps the exited processes that this one has inherited as pid 1.
 ///

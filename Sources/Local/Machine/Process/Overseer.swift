@@ -1,5 +1,3 @@
-import Storage
-
 /// Whoever looks after a process that this operator has not started.
 ///
 /// A member that has left its cluster ends. Started again it would find no place, and an overseer

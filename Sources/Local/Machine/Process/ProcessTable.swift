@@ -1,7 +1,7 @@
 import Controller
+import DiskIO
 import Glibc
 package import Planning
-import Storage
 
 /// What `/proc` tells of one process. Id and start time together name a process for ever (until
 /// the machine starts anew, when all are gone).

@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 
 /// What may end the members together with the operator: the unit of systemd or the container that
 /// it runs in. Members have sessions of their own, but leave neither.

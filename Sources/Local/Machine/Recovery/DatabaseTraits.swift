@@ -1,6 +1,7 @@
 package import ClusterAPI
 package import Controller
 package import Planning
+import StateFiles
 
 /// The settings of a snapshot or a member's database that decide which engine can serve it.
 package struct DatabaseTraits: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import Storage
+package import DiskIO
 
 extension Disk {
     /// Bytes in all files of a directory and below it.

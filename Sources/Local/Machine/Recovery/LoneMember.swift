@@ -1,10 +1,12 @@
 package import Controller
+import DiskIO
 package import EtcdAdmin
 import EtcdClient
 import NIOPosix
 import PKI
 import Planning
-import Storage
+import StateFiles
+import SystemClock
 import TLS
 
 /// A temporary member on loopback that serves only this process.

@@ -1,6 +1,8 @@
 package import Controller
+package import DiskIO
 package import Planning
-package import Storage
+import StateFiles
+import Storage
 
 /// `etcd-member` as a tool, and a real etcd that serves nobody but the operator.
 package struct MemberTools: RecoveryTools {

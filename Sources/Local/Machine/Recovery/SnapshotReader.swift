@@ -1,5 +1,6 @@
 package import Controller
-package import Storage
+package import DiskIO
+import StateFiles
 
 /// What `etcd-member hashkv` says of a snapshot file.
 package struct SnapshotFacts: Decodable, Sendable {

@@ -1,10 +1,11 @@
 import CLinux
 import ClusterAPI
 package import Controller
+import DiskIO
 import Dispatch
 import Glibc
 import Planning
-import Storage
+import StateFiles
 
 /// Runs programs that end by themselves.
 package struct ToolRunner: Sendable {

@@ -1,4 +1,4 @@
-package import Storage
+package import DiskIO
 import Synchronization
 
 /// Bytes that are given back when the disk is full, so that what has to be written down still can

@@ -1,10 +1,10 @@
-import Backup
 package import ClusterAPI
 package import Controller
 package import Credentials
+import DiskIO
 import PlainText
 package import Planning
-import Storage
+import StateFiles
 
 /// A cluster's `pki/` directory. Only its owner can read it.
 ///

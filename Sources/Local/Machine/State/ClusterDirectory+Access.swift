@@ -1,8 +1,9 @@
 import ClusterAPI
 package import Controller
+import DiskIO
 package import EtcdAdmin
 import EtcdClient
-import Storage
+import StateFiles
 import TLS
 
 /// The paths of the files with which a client connects over TLS.

@@ -1,7 +1,8 @@
 package import ClusterAPI
 package import Controller
+package import DiskIO
 package import Planning
-package import Storage
+import StateFiles
 
 /// What is kept of one cluster:
 ///

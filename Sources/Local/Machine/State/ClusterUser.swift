@@ -1,12 +1,12 @@
 import ClusterAPI
 package import Controller
 import Credentials
+import DiskIO
 package import EtcdAdmin
 package import EtcdClient
 package import NIOCore
 import NIOPosix
-import PlainText
-import Storage
+import StateFiles
 
 extension ClusterDirectory {
     /// The user that the operator logs in as: the one in `spec.auth.credentialsFile`, or else its
@@ -52,19 +52,6 @@ func etcdUser(at path: String) throws(OperatorError) -> EtcdUser {
 func readSecret(_ path: String) throws(OperatorError) -> [UInt8] {
     try checkSecret(path)
     return try onDisk { () throws(DiskError) in try FileDisk().read(path, maxSize: 64 << 10) }
-}
-
-/// The user in a credentials file, without stray white space; nil unless the file has exactly one
-/// line of the form `NAME:PASSWORD`.
-package func etcdUser(inFile bytes: [UInt8]) -> EtcdUser? {
-    let lines = decodedText(bytes).split(whereSeparator: \.isNewline).filter {
-        !trimmed($0).isEmpty
-    }
-    guard lines.count == 1, let exact = EtcdUser(parsing: lines[0]) else { return nil }
-    let line = "\(trimmed(exact.name)):\(trimmed(exact.password))"
-    guard var user = EtcdUser(parsing: line), user != exact else { return exact }
-    user.untrimmedLine = String(lines[0])
-    return user
 }
 
 extension EtcdMembers {

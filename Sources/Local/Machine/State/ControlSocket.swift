@@ -1,3 +1,5 @@
+import DiskIO
+
 /// The location of an operator's control socket.
 package enum ControlSocket {
     /// sun_path has 108 bytes, one of them for the final zero.

@@ -1,5 +1,6 @@
 package import Controller
-package import Storage
+package import DiskIO
+import StateFiles
 
 /// Reads a file line by line while others append to it and roll it over; every line comes once.
 ///

@@ -1,5 +1,6 @@
 package import Controller
-package import Storage
+package import DiskIO
+import StateFiles
 
 /// A file of JSON lines that only grows, until it is rolled over to `<path>.1`.
 ///

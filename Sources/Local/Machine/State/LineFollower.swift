@@ -1,5 +1,6 @@
 package import ClusterAPI
 package import Controller
+import StateFiles
 
 /// The values in a file of JSON lines, those that are there and then those that come.
 package struct LineFollower<Value: Decodable> {

@@ -1,6 +1,8 @@
 import ClusterAPI
 package import Controller
+package import DiskIO
 package import Planning
+import StateFiles
 package import Storage
 
 /// The directory of one member: `identity.json`, `record.json`, `data/`, `log/`, and `damaged` when

@@ -1,10 +1,10 @@
-import Backup
 package import ClusterAPI
 package import Controller
 package import Credentials
+import DiskIO
 import EtcdClient
 import PlainText
-import Storage
+import StateFiles
 
 /// A cluster's `passwords` file, which holds its `RootUsers`. Only its owner can read it.
 package struct PasswordFile: PasswordStore {

@@ -1,4 +1,5 @@
 import Planning
+import StateFiles
 import Synchronization
 
 /// What each member's directory knows of the record, in case that gets lost: `record.json`.

@@ -1,9 +1,10 @@
 import CLinux
 package import ClusterAPI
 package import Controller
+package import DiskIO
 import Glibc
 import Planning
-package import Storage
+import StateFiles
 
 /// Where an operator keeps what it must not forget:
 ///

@@ -1,9 +1,11 @@
 package import ClusterAPI
 package import Controller
+import DiskIO
 import Glibc
 package import Machine
 import Planning
-import Storage
+import StateFiles
+import SystemClock
 
 /// Causes faults in one cluster, and measures how its operator gets over them.
 ///

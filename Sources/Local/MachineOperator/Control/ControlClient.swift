@@ -1,11 +1,13 @@
 package import ClusterAPI
 package import Controller
+import DiskIO
 import Glibc
 package import Machine
 import NIOCore
 import NIOPosix
 import Planning
-import Storage
+import StateFiles
+import SystemClock
 
 /// Gives commands to the operator of a state directory. With none running it takes the lock and
 /// does itself what can be done without one.

@@ -1,11 +1,12 @@
 import CLinux
 import ClusterAPI
 import Controller
+import DiskIO
 import Logging
 import Machine
 import NIOCore
 import NIOPosix
-import Storage
+import StateFiles
 
 /// Takes commands of this user on a Unix socket.
 struct ControlServer {

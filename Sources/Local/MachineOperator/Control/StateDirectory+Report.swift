@@ -1,7 +1,9 @@
 package import ClusterAPI
+import DiskIO
 package import Machine
 import NIOCore
 import NIOPosix
+import StateFiles
 
 /// The result of asking an operator for its report.
 package enum ReportResponse: Hashable, Sendable {

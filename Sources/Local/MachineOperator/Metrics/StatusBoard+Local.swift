@@ -2,7 +2,9 @@ import ClusterAPI
 import Controller
 import Logging
 import Machine
+import OperatorMetrics
 import StatusPage
+import SystemClock
 
 extension StatusBoard {
     /// Samples the clusters of a state directory, and follows their stored events. It may block.

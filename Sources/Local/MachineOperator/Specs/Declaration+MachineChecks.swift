@@ -1,8 +1,9 @@
 import BackupJobs
 package import ClusterAPI
 import Controller
+import DiskIO
 import Machine
-import Storage
+import SystemClock
 
 /// Only warnings, because a spec may be meant for another machine than the one that checks it.
 extension Declaration {

@@ -1,9 +1,10 @@
 package import ClusterAPI
 package import Controller
+import DiskIO
 import Glibc
 package import Machine
 import Planning
-import Storage
+import SystemClock
 import YAML
 
 /// Edits of the files that an operator watches. Nothing is written before `commit`.

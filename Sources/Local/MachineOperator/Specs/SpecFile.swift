@@ -1,6 +1,8 @@
 package import ClusterAPI
+import DiskIO
 import Machine
 package import Planning
+import SystemClock
 import YAML
 
 /// What one file of specs says: its clusters and backups, or why it is not accepted.

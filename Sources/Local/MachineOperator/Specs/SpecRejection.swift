@@ -1,8 +1,9 @@
 import Checksum
 package import ClusterAPI
 package import Controller
+import DiskIO
 package import Machine
-import Storage
+import StateFiles
 
 /// A spec file that the operator has not accepted. A file with several clusters has one rejection
 /// for each.

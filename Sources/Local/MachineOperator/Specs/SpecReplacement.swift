@@ -1,7 +1,8 @@
 package import Controller
+import DiskIO
 import Glibc
 import Machine
-import Storage
+import StateFiles
 
 /// The replacement of a user's file by a new text, in one step: whoever reads it finds the old text
 /// or the new one, whole. A symbolic link is followed, so that it stays one; mode and owner stay.

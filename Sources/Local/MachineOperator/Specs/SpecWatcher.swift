@@ -1,10 +1,11 @@
 import ClusterAPI
 package import Controller
+package import DiskIO
 import Glibc
 package import Machine
 import Planning
-package import Storage
 import Synchronization
+import SystemClock
 
 /// Keeps the catalog of specs up to date with files and directories.
 package final class SpecWatcher: Sendable {

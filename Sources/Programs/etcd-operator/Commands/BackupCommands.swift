@@ -2,10 +2,12 @@ import ArgumentParser
 import Backup
 import BackupJobs
 import ClusterAPI
+import DiskIO
 import Machine
 import MachineOperator
+import MachinePorts
 import Planning
-import Storage
+import StateFiles
 
 struct BackupCommands: ParsableCommand {
     static let configuration = CommandConfiguration(

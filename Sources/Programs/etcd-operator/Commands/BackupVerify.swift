@@ -3,7 +3,6 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
-import Foundation
 import Planning
 
 struct BackupVerify: AsyncParsableCommand {

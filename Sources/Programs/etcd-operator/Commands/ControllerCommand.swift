@@ -5,7 +5,7 @@ import KubernetesAPI
 import KubernetesRuntime
 import Logging
 import Machine
-import MachineOperator
+import OperatorMetrics
 
 struct ControllerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

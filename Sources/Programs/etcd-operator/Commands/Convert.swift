@@ -1,8 +1,9 @@
 import ArgumentParser
 import ClusterAPI
+import DiskIO
 import Machine
 import MachineOperator
-import Storage
+import StateFiles
 import YAML
 
 struct Convert: ParsableCommand {

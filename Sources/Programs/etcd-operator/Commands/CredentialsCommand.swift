@@ -2,9 +2,9 @@ import ArgumentParser
 import ClusterAPI
 import Controller
 import Credentials
+import DiskIO
 import Machine
 import Planning
-import Storage
 
 struct CredentialsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Machine
 import MachineOperator
+import MachinePorts
 
 struct Events: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

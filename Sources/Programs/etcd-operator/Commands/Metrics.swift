@@ -2,6 +2,9 @@ import ArgumentParser
 import ClusterAPI
 import Machine
 import MachineOperator
+import MachinePorts
+import OperatorMetrics
+import SystemClock
 
 struct Metrics: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,9 +2,11 @@ import ArgumentParser
 import Backup
 import BackupJobs
 import ClusterAPI
-import Foundation
+import DiskIO
+import FoundationEssentials
+import Glibc
 import Machine
-import Storage
+import StateFiles
 import Synchronization
 
 extension BackupScope {

@@ -2,12 +2,13 @@ import ArgumentParser
 import Backup
 import BackupJobs
 import ClusterAPI
+import DiskIO
 import Glibc
 import Machine
 import MachineOperator
 import Planning
-import Storage
 import Synchronization
+import SystemClock
 
 struct Restore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

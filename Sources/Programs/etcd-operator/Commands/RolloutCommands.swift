@@ -1,10 +1,11 @@
 import ArgumentParser
 import BackupJobs
 import ClusterAPI
+import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import Storage
+import SystemClock
 
 struct RolloutCommands: ParsableCommand {
     static let configuration = CommandConfiguration(

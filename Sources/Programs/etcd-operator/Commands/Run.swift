@@ -3,6 +3,7 @@ import Glibc
 import Logging
 import Machine
 import MachineOperator
+import OperatorMetrics
 
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

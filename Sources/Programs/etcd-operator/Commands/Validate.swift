@@ -4,6 +4,8 @@ import Controller
 import Machine
 import MachineOperator
 import Planning
+import StateFiles
+import SystemClock
 
 struct Validate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,7 +3,8 @@ import BuildCommit
 import ClusterAPI
 
 struct Version: ParsableCommand {
-    static let current = "0.1.0"
+    /// `.ci/generate-manifests` copies it into the chart.
+    static let current = "0.2.0"
 
     static let configuration = CommandConfiguration(
         commandName: "version",

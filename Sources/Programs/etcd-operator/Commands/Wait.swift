@@ -1,10 +1,10 @@
 import ArgumentParser
 import BackupJobs
 import ClusterAPI
+import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import Storage
 
 struct Wait: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import KubernetesAPI
-import Machine
+import SystemClock
 
 struct PluginRestore: ParsableCommand {
     static let configuration = CommandConfiguration(

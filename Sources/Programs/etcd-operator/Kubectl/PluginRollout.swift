@@ -1,8 +1,8 @@
 import ArgumentParser
 import ClusterAPI
 import KubernetesAPI
-import Machine
 import Planning
+import SystemClock
 
 struct PluginRollout: AsyncParsableCommand {
     enum Action: String, ExpressibleByArgument, CaseIterable {

@@ -1,8 +1,8 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
-import Machine
 import Planning
+import StateFiles
 
 /// An EtcdCluster as the API server returned it, with access to the objects that belong to it.
 struct ServedCluster {

@@ -1,9 +1,9 @@
+import DiskIO
 import KubernetesAPI
 import OperatorSimulator
 import Planning
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// Faults that destroy data.

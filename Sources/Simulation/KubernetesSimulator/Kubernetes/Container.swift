@@ -1,11 +1,11 @@
 import Agent
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import OperatorSimulator
 import Planning
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// A running container: the real agent on the Pod's volume, and the process table that it uses.

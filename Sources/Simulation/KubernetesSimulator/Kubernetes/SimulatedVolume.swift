@@ -1,5 +1,5 @@
+import DiskIO
 import OperatorSimulator
-import Storage
 import StorageDoubles
 
 /// The volume of one PVC.

@@ -1,4 +1,5 @@
 import Agent
+import AgentProtocol
 import Controller
 import KubernetesAPI
 import OperatorSimulator

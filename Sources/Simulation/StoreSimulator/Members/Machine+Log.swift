@@ -1,3 +1,4 @@
+import DiskIO
 import Member
 import Raft
 import SeededRandom

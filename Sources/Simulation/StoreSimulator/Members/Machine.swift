@@ -1,3 +1,4 @@
+import DiskIO
 package import EtcdProto
 import Keyspace
 import KeyspaceDoubles

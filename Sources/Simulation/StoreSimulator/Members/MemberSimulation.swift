@@ -1,9 +1,9 @@
+import DiskIO
 import Keyspace
 import KeyspaceDoubles
 import Member
 package import SeededRandom
 package import SimulationKit
-import Storage
 import StorageDoubles
 
 /// A run of a world of members.

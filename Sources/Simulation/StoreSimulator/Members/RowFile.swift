@@ -1,6 +1,6 @@
+package import DiskIO
 package import Keyspace
 import KeyspaceDoubles
-package import Storage
 import StorageDoubles
 
 /// A backend as LMDB is one, as far as crashes can tell: a commit is durable whole or not at all,

@@ -1,6 +1,6 @@
+import DiskIO
 import Member
 import Raft
-import Storage
 import StorageDoubles
 
 /// A snapshot on its way from one machine to another: one `POST /raft/snapshot`.

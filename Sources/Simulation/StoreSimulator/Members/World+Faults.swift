@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdProto
 import Keyspace
 import KeyspaceDoubles
@@ -5,7 +6,6 @@ import Member
 import Raft
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 extension World: Sabotaged {

@@ -1,5 +1,5 @@
 import Cryptography
-package import Storage
+package import DiskIO
 
 /// The SHA-256 that `Maintenance.Snapshot` sends behind the database, and that a snapshot file that
 /// a client saved has as its last 32 bytes. A database itself is a multiple of 512 bytes long, by

@@ -1,5 +1,6 @@
+package import DiskIO
 package import Keyspace
-package import Storage
+import Storage
 
 extension SnapshotFile {
     /// Writes what a view shows into an empty file as a client's `snapshot save` does, with its

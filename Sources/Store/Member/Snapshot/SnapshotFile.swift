@@ -1,5 +1,6 @@
+package import DiskIO
 package import Keyspace
-package import Storage
+import Storage
 
 /// A keyspace as etcd's own database file: what `etcdctl snapshot save` stores, what members send
 /// each other, what `etcdctl snapshot restore` takes.

@@ -1,6 +1,7 @@
 import Checksum
+package import DiskIO
 import Keyspace
-package import Storage
+import Storage
 
 /// What `snapshot status` says of a file: the same numbers as etcdutl's.
 package struct SnapshotStatus: Hashable, Sendable {

@@ -1,5 +1,6 @@
+package import DiskIO
 package import Keyspace
-package import Storage
+import Storage
 
 /// The rows of a snapshot file, to be read where they are.
 @safe

@@ -1,6 +1,7 @@
+package import DiskIO
 package import Keyspace
 import Raft
-package import Storage
+import Storage
 
 /// Turns the data directory of a stopped etcd into that of the same member of this program.
 ///

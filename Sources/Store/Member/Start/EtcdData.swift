@@ -1,4 +1,5 @@
 import Checksum
+import DiskIO
 import EtcdProto
 import Keyspace
 import PlainText

@@ -1,7 +1,8 @@
+package import DiskIO
 package import EtcdProto
 package import Keyspace
 import Raft
-package import Storage
+import Storage
 
 // One member as all that is left of a cluster (`--force-new-cluster`).
 //

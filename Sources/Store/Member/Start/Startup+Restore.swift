@@ -1,7 +1,8 @@
+package import DiskIO
 package import EtcdProto
 package import Keyspace
 import Raft
-package import Storage
+import Storage
 
 // A snapshot as the beginning of a new cluster (`snapshot restore`).
 extension Startup {

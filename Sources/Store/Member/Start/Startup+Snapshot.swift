@@ -1,6 +1,7 @@
+package import DiskIO
 package import Keyspace
 import Raft
-package import Storage
+import Storage
 
 /// The log decides whether a snapshot counts:
 ///

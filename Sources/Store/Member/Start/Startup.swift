@@ -1,3 +1,4 @@
+package import DiskIO
 package import EtcdProto
 package import Raft
 package import Storage

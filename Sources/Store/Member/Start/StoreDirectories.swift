@@ -1,6 +1,6 @@
+package import DiskIO
 package import Keyspace
 package import Raft
-package import Storage
 
 /// Where a member's keyspace is, with a place beside it for the rows of a snapshot. Each is a
 /// directory that a backend fills:

@@ -1,4 +1,4 @@
-package import Storage
+package import DiskIO
 
 /// The file `member/wal-dir`, which holds the path of a dedicated WAL directory. It is not a
 /// symbolic link, so that a tool that works on a copy of the data cannot change the original WAL.

@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 
 /// `--auth-token`, `--auth-token-ttl` and `--bcrypt-cost`.
 struct AuthSettings: Sendable {

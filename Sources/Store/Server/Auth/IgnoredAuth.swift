@@ -1,6 +1,6 @@
+import DiskIO
 import Keyspace
 import Member
-import Storage
 
 /// Older etcd-member releases kept a restored `authEnabled` row without enforcing it. Enforcing it
 /// now would lock clients out, and reject log entries that the other members apply.

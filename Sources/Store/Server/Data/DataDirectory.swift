@@ -1,3 +1,4 @@
+package import DiskIO
 import Member
 package import Storage
 

@@ -1,6 +1,7 @@
+package import DiskIO
 import EtcdProto
 import Member
-package import Storage
+import Storage
 
 /// The rules for `--wal-dir`. A WAL on another disk can be missing, left over or another member's,
 /// and opening a WAL changes it. So it is matched with the data directory before it is opened.

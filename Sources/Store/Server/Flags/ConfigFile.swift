@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 import YAML
 
 /// etcd's YAML configuration file, translated into flag values.

@@ -1,5 +1,5 @@
+import DiskIO
 import Glibc
-import Storage
 import Synchronization
 
 /// A file that log lines are appended to, from any thread.

@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 import YAML
 
 /// When a log file is rotated, and which old files are kept. As with etcd, `etcd.log` is renamed to

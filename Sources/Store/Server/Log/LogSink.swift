@@ -1,5 +1,5 @@
+import DiskIO
 import Logging
-import Storage
 
 /// The open destinations of the log.
 package struct LogSink: Sendable {

@@ -1,10 +1,10 @@
+import DiskIO
 import EtcdProto
 import Keyspace
 import Logging
 import Member
 import NIOCore
 import Raft
-import Storage
 
 /// Snapshot transfers to and from peers.
 extension MemberLoop {

@@ -1,6 +1,6 @@
+import DiskIO
 import Glibc
 import Prometheus
-import Storage
 
 /// This process's use of CPU, memory and descriptors. A value that `/proc` does not provide is
 /// omitted, so that the other metrics remain available.

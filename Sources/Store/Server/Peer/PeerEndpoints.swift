@@ -1,10 +1,10 @@
+import DiskIO
 import EtcdProto
 import Logging
 import Member
 import NIOCore
 import NIOHTTP1
 import Raft
-import Storage
 
 /// What a member answers on its peer port.
 final class PeerEndpoints {

@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdProto
 import Keyspace
 import Logging
@@ -6,7 +7,6 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Raft
-import Storage
 
 /// Takes one `POST /raft/snapshot`: the message first, which Raft must have a use for, then the
 /// file, which is written down, checked and loaded beside the keyspace before Raft is asked.

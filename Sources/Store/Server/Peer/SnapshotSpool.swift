@@ -1,4 +1,4 @@
-import Storage
+import DiskIO
 import Synchronization
 
 /// Where the files of snapshots on their way to and from peers lie, for as long as that takes.

@@ -1,3 +1,4 @@
+import DiskIO
 import EtcdProto
 import Keyspace
 import Member
@@ -5,7 +6,6 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Raft
-import Storage
 
 /// Sends the keyspace to a follower that the log cannot help any more: `POST /raft/snapshot`, the
 /// body of which is the message's length (8 bytes, big-endian), the message, and a bbolt file.

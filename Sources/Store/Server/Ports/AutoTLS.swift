@@ -1,6 +1,6 @@
+import DiskIO
 import Logging
 import PKI
-import Storage
 
 /// The self-signed certificates of `--auto-tls` and `--peer-auto-tls`, kept where etcd keeps them:
 /// `<data-dir>/fixtures/{client,peer}/{cert,key}.pem`.

@@ -1,5 +1,5 @@
+import DiskIO
 import Logging
-import Storage
 import TLS
 
 /// A member's TLS contexts. Loading them checks every file before a port is bound.

@@ -1,4 +1,5 @@
 import Cryptography
+import DiskIO
 import EtcdProto
 import FoundationEssentials
 import GRPC
@@ -7,7 +8,6 @@ import Logging
 import Member
 import NIOCore
 import NIOPosix
-import Storage
 import SwiftProtobuf
 
 /// One call of `Maintenance.Snapshot`: the keyspace as etcd's database file, in pieces, and at last

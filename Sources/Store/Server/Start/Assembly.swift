@@ -1,10 +1,10 @@
+import DiskIO
 import EtcdProto
 import Keyspace
 import Logging
 import Member
 import NIOCore
 import Raft
-import Storage
 
 /// The parts of a member, put together on its event loop.
 final class Assembly {

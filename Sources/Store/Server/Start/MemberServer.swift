@@ -1,3 +1,4 @@
+package import DiskIO
 package import EtcdProto
 import GRPC
 import Keyspace
@@ -6,7 +7,6 @@ import Member
 package import NIOCore
 import NIOPosix
 import Raft
-package import Storage
 
 /// A member that runs: its data, its loop, its ports.
 package final class MemberServer: Sendable {

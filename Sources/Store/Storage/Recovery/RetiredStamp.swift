@@ -1,3 +1,5 @@
+package import DiskIO
+
 /// The file `retired` in a data directory: no member ever starts from there again.
 ///
 /// The data of a cluster that was rebuilt lives on elsewhere, and a member that comes back with

@@ -1,3 +1,5 @@
+package import DiskIO
+
 /// Why a bbolt file cannot be written or read.
 package enum BoltError: Error, Hashable, Sendable, CustomStringConvertible {
     case disk(DiskError)

@@ -1,3 +1,5 @@
+import DiskIO
+
 /// What the meta page that counts says.
 struct BoltMeta {
     let pageSize: Int

@@ -1,3 +1,5 @@
+import DiskIO
+
 /// A page of a file that may hold anything: nothing of it is believed before it is checked.
 ///
 /// A page without overflow is in memory whole. Of one with overflow two windows are: one on its

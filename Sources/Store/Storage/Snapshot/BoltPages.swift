@@ -1,3 +1,5 @@
+import DiskIO
+
 /// Puts one page after another behind the two meta pages, in large writes.
 struct BoltPages {
     private static let bufferBytes = 1 << 19

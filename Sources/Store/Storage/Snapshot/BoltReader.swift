@@ -1,3 +1,5 @@
+package import DiskIO
+
 /// Reads a bbolt file that may come from anybody: another member, an object store, a broken disk.
 ///
 /// Whatever the bytes are, the result is the rows in order or an error; nothing is taken for

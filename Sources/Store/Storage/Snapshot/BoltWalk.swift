@@ -1,3 +1,5 @@
+import DiskIO
+
 /// A walk over one bucket's tree in order of its keys.
 struct BoltWalk {
     private let file: any DiskFile

@@ -1,3 +1,4 @@
+package import DiskIO
 import Raft
 
 /// Writes a bbolt file from front to back, with a few pages of it in memory: buckets in the order

@@ -1,4 +1,5 @@
 import Checksum
+import DiskIO
 import Raft
 
 /// What came of reading a log's segments in order.

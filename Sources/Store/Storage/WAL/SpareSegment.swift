@@ -1,3 +1,5 @@
+package import DiskIO
+
 /// The next segment, zeroed in pieces by a background thread while the present one fills, so that
 /// neither beginning it nor writing to it costs a sync that allocates.
 ///

@@ -1,4 +1,5 @@
 import Checksum
+package import DiskIO
 package import Raft
 
 extension WAL {

@@ -1,3 +1,5 @@
+package import DiskIO
+
 extension WAL {
     /// Reads a log and makes it ready to go on. A torn write at the end is cut off; damage is an
     /// error. What it returns is durable.

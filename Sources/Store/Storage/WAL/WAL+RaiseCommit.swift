@@ -1,3 +1,4 @@
+package import DiskIO
 package import Raft
 
 extension WAL {

@@ -1,3 +1,4 @@
+import DiskIO
 package import Raft
 
 extension WAL {

@@ -1,4 +1,5 @@
 import Checksum
+package import DiskIO
 import ProtobufWire
 import Raft
 

@@ -1,4 +1,5 @@
 import Checksum
+package import DiskIO
 package import Raft
 
 /// The write-ahead log: what a member has promised, in etcd's own file format.

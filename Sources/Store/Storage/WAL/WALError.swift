@@ -1,3 +1,4 @@
+package import DiskIO
 package import Raft
 
 /// Why the log cannot be read or written.

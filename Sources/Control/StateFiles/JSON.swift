@@ -1,0 +1,25 @@
+import FoundationEssentials
+
+/// JSON to and from values of this package.
+package enum JSON {
+    /// Encoding our own values cannot fail; if it does the program is wrong.
+    package static func encode(_ value: some Encodable, pretty: Bool) -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting =
+            pretty
+            ? [.sortedKeys, .withoutEscapingSlashes, .prettyPrinted]
+            : [.sortedKeys, .withoutEscapingSlashes]
+        do {
+            return Array(try encoder.encode(value))
+        } catch {
+            fatalError("\(type(of: value)) cannot be encoded: \(error)")
+        }
+    }
+
+    package static func decode<Value: Decodable>(
+        _ type: Value.Type,
+        from bytes: some Collection<UInt8>
+    ) throws -> Value {
+        try JSONDecoder().decode(type, from: Data(bytes))
+    }
+}

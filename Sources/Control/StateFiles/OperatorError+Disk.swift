@@ -1,0 +1,36 @@
+package import Controller
+package import DiskIO
+
+extension OperatorError {
+    /// A state file or directory that the disk refused.
+    package init(state error: DiskError) {
+        let remedy =
+            switch error.kind {
+            case .permissionDenied:
+                [error.path, error.path.parent, error.path.parent.parent].lazy
+                    .compactMap { owner(of: $0) }.first { $0 != effectiveUser() }
+                    .map { "run the command as the owner, user \($0) (`sudo -u '#\($0)' ...`)" }
+                    ?? "make it readable and writable for this user"
+            case .noSpace: "free up space on its file system"
+            case .ioFailure: "check the disk"
+            default: ""
+            }
+        self.init(
+            .state,
+            "cannot \(error.operation): \(error.reason)",
+            at: error.path,
+            remedy: remedy
+        )
+    }
+}
+
+/// Does something with the operator's own files; the disk's errors are the operator's.
+package func onDisk<Result>(
+    _ body: () throws(DiskError) -> Result
+) throws(OperatorError) -> Result {
+    do throws(DiskError) {
+        return try body()
+    } catch {
+        throw OperatorError(state: error)
+    }
+}

@@ -1,0 +1,38 @@
+package import ClusterAPI
+package import Controller
+import Glibc
+
+/// The wall clock in nanoseconds since 1970.
+package func wallNanoseconds() -> Int64 {
+    var now = timespec()
+    // It cannot fail for this clock.
+    _ = unsafe clock_gettime(CLOCK_REALTIME, &now)
+    return Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec)
+}
+
+/// The wall clock, to the millisecond: finer is noise in a status.
+package func wallNow() -> Timestamp {
+    let nanoseconds = wallNanoseconds()
+    return Timestamp(
+        seconds: nanoseconds / 1_000_000_000,
+        nanoseconds: Int32(nanoseconds % 1_000_000_000 / 1_000_000 * 1_000_000)
+    )
+}
+
+/// A moment on the clock that never goes back and goes on during sleep.
+package func monotonicNow() -> Duration {
+    ContinuousClock.now - Monotonic.start
+}
+
+private enum Monotonic {
+    // A fixed point well in the past, so that differences with it stay positive.
+    static let start = ContinuousClock.now - .seconds(1)
+}
+
+extension Clocks {
+    package static let machine = Clocks(
+        monotonicNow: SystemClock.monotonicNow,
+        wallNow: SystemClock.wallNow,
+        utcOffsets: { $0.offsets() }
+    )
+}

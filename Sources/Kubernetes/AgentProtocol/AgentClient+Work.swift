@@ -1,0 +1,50 @@
+package import ClusterAPI
+package import Controller
+import Cryptography
+import DiskIO
+import PlainText
+package import Planning
+import StateFiles
+
+extension AgentClient: WorkConnection {
+    /// Identifies the Kubernetes cluster by its CA, which needs no permission to read. Without it,
+    /// a new cluster does not continue from its store unasked.
+    private static let site: String? = {
+        let path = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt"
+        guard let bytes = try? FileDisk().read(path, maxSize: 1 << 20) else { return nil }
+        var hasher = SHA256()
+        hasher.update(data: bytes)
+        return "kubernetes-" + hexadecimal(hasher.finalize())
+    }()
+
+    package func observeWork(
+        _ record: ClusterRecord,
+        status: ClusterStatus?,
+        requests: [EtcdBackup],
+        credentials: JobCredentials,
+        epoch: UInt64
+    ) async throws(OperatorError) -> WorkReport {
+        var request = AgentRequest.ObserveWork(to: recipient, record: record, epoch: epoch)
+        request.status = status
+        request.requests = requests
+        request.site = Self.site
+        request.credentials = credentials
+        let body = JSON.encode(request, pretty: false)
+        return try await post(body, to: AgentRequest.observeWorkPath, timeout: .seconds(5))
+    }
+
+    package func sendWork(
+        _ order: WorkOrder,
+        uid: String,
+        serial: Order.Serial
+    ) async throws(OperatorError) -> OrderResult {
+        let timeout: Duration =
+            switch order {
+            case .readSnapshot, .keepSafetyBackup: .seconds(300)
+            default: .seconds(15)
+            }
+        let request = AgentRequest.ExecuteWork(order, to: recipient, uid: uid, serial: serial)
+        let body = JSON.encode(request, pretty: false)
+        return try await post(body, to: AgentRequest.workOrderPath, timeout: timeout)
+    }
+}

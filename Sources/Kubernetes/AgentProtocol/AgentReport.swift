@@ -1,0 +1,85 @@
+package import Controller
+package import Planning
+
+/// What an agent observes. It gives ages, since its monotonic clock is not the operator's.
+package struct AgentReport: Sendable, Codable {
+    /// Acknowledges the exits of a report.
+    package struct Cursor: Hashable, Sendable, Codable {
+        /// Identifies the agent's process.
+        package var agent: String
+        /// The number of exits that this process has seen.
+        package var exits: Int
+
+        package init(agent: String, exits: Int) {
+            self.agent = agent
+            self.exits = exits
+        }
+    }
+
+    package struct Exit: Sendable, Codable {
+        package var cause: ExitCause
+        package var age: Duration
+        package var ranFor: Duration
+        package var witnessed: Bool
+
+        package init(cause: ExitCause, age: Duration, ranFor: Duration, witnessed: Bool) {
+            self.cause = cause
+            self.age = age
+            self.ranFor = ranFor
+            self.witnessed = witnessed
+        }
+    }
+
+    package var cursor: Cursor
+    /// Nil if the member does not run.
+    package var processID: Int32?
+    package var runningFor: Duration?
+    /// Describes another process that uses the member's data.
+    package var foreignProcess: String?
+    package var isStopping = false
+    package var killedAge: Duration?
+    package var volume: VolumeObservation
+    /// Nil if it cannot be read.
+    package var freeBytes: Int64?
+    /// The exits after the request's cursor, oldest first.
+    package var exits: [Exit] = []
+    /// The total since the process `cursor.agent` started.
+    package var slowSyncs = 0
+    /// The member's DNS name has resolved to the Pod's IP address.
+    package var isNameResolved = false
+    /// The highest epoch of any order so far.
+    package var epoch: UInt64 = 0
+    /// Of the newest order; nil if the volume is not this cluster's.
+    package var revision: UInt64?
+    /// Nil if the agent is too old for TLS.
+    package var certificates: CertificateFiles?
+
+    package init(cursor: Cursor, volume: VolumeObservation) {
+        self.cursor = cursor
+        self.volume = volume
+    }
+
+    /// - Parameter now: When the report arrived, on the operator's monotonic clock.
+    package func process(at now: Duration) -> ProcessObservation {
+        var observed = ProcessObservation(state: .none, isStopping: isStopping)
+        if let processID {
+            observed.state = .running(processID: processID, since: now - (runningFor ?? .zero))
+        } else if let foreignProcess {
+            observed.state = .foreign(foreignProcess)
+        }
+        if let killedAge { observed.killedAt = now - killedAge }
+        return observed
+    }
+
+    /// - Parameter now: When the report arrived, on the operator's monotonic clock.
+    package func memberExits(at now: Duration) -> [MemberExit] {
+        exits.map {
+            MemberExit(
+                cause: $0.cause,
+                at: now - $0.age,
+                ranFor: $0.ranFor,
+                witnessed: $0.witnessed
+            )
+        }
+    }
+}

@@ -1,0 +1,112 @@
+package import Controller
+package import Credentials
+import FoundationEssentials
+package import Planning
+
+/// What the operator asks an agent to do. Most cases are the methods of `Runtime` and `Volumes`
+/// with the same names; their comments name the fields of `OrderResult` that they set.
+///
+/// Agents outlive operator upgrades, and the names of cases and labels are JSON keys. So nothing is
+/// renamed or removed, and new values are optional.
+package enum Order: Sendable, Codable {
+    /// Sets `process`. Needs a stamped volume.
+    case start(arguments: [String], state: InitialState)
+    /// Sets `process` if a signal was sent. Also prevents unasked restarts.
+    case stop(gracePeriod: Duration)
+    case stamp(record: ClusterRecord)
+    case updateCopy(record: ClusterRecord)
+    case markDamaged(reason: String)
+    case checkUnused
+    /// Sets `state`.
+    case state(record: ClusterRecord)
+    /// Sets `walEnd`.
+    case walEnd
+    /// Sets `version`, if etcd's database has one.
+    case clusterVersion
+    case verifyWAL(record: ClusterRecord)
+    /// Sets `flag`.
+    case isAuthenticationEnabled
+    case checkSpaceToSalvage
+    /// Sets `salvaged`.
+    case salvage
+    /// Sets `chunk`, and with the last chunk `sha256`. `path` is `Salvaged.snapshot`.
+    case readSnapshot(path: String, offset: Int64)
+    /// Stores a chunk for `seed`. Offset 0 discards what was stored before.
+    case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
+    /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
+    /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
+    case seed(
+        member: ClusterRecord.Member,
+        snapshot: Recovery.Salvaged,
+        sha256: String,
+        token: String,
+        record: ClusterRecord,
+        rootUsers: SecretText? = nil
+    )
+    /// Sets `flag`, to false if it must be repeated. Refused for a member that `record` names.
+    case clearSeed(record: ClusterRecord)
+    /// Sets `flag`, to false if it must be repeated.
+    case clearRecoveryWork
+    /// Refused unless the record's recovery retires the member.
+    case retire(record: ClusterRecord)
+    /// Leaves exactly these files in the directory that `AgentReport.certificates` names.
+    case replaceCertificates(files: [CertificateFile])
+
+    /// Sorts the orders of all operators that a cluster has had.
+    package struct Serial: Hashable, Comparable, Sendable, Codable {
+        package var epoch: UInt64
+        package var sequence: UInt64
+        /// Of the record on which the order rests. It has no part in the sorting.
+        package var revision: UInt64?
+
+        package init(epoch: UInt64, sequence: UInt64) {
+            self.epoch = epoch
+            self.sequence = sequence
+        }
+
+        package static func < (left: Serial, right: Serial) -> Bool {
+            (left.epoch, left.sequence) < (right.epoch, right.sequence)
+        }
+    }
+}
+
+/// What an order produced.
+package struct OrderResult: Sendable, Codable {
+    /// Describes the process that was started or signaled.
+    package var process: String?
+    package var flag: Bool?
+    package var state: DirectoryState?
+    package var walEnd: WALEnd?
+    package var version: String?
+    package var salvaged: Recovery.Salvaged?
+    package var chunk: SnapshotChunk?
+    /// Of the whole snapshot, in lower-case hexadecimal.
+    package var sha256: String?
+    package var job: WorkReport.Job?
+
+    package init() {}
+
+    /// A field that the order sets.
+    package func required<Value>(
+        _ field: KeyPath<OrderResult, Value?>
+    ) throws(OperatorError) -> Value {
+        guard let value = self[keyPath: field] else {
+            throw OperatorError(.control, "the agent's response lacks the result of the order")
+        }
+        return value
+    }
+}
+
+/// A part of a snapshot file.
+package struct SnapshotChunk: Sendable, Codable {
+    package static let maxSize = 4 << 20
+
+    /// Base64 in JSON.
+    private let data: Data
+
+    package init(_ bytes: [UInt8]) { data = Data(bytes) }
+
+    package var count: Int { data.count }
+
+    package var bytes: [UInt8] { Array(data) }
+}

@@ -1,0 +1,18 @@
+package import Controller
+
+/// The response to POST /v1/trace, which needs no record and changes nothing.
+package struct TraceReport: Sendable, Codable {
+    package let trace: RecordTrace
+    /// The highest epoch of any order so far.
+    package let epoch: UInt64
+    /// Of the newest order.
+    package let revision: UInt64?
+    package let isRunning: Bool
+
+    package init(trace: RecordTrace, epoch: UInt64, revision: UInt64?, isRunning: Bool) {
+        self.trace = trace
+        self.epoch = epoch
+        self.revision = revision
+        self.isRunning = isRunning
+    }
+}

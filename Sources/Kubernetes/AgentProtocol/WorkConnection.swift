@@ -1,0 +1,134 @@
+package import ClusterAPI
+package import Controller
+package import Planning
+
+/// The operator's connection to the agent in a cluster's work Pod, whose name takes the place of
+/// the member's. Errors are as for `AgentConnection`.
+package protocol WorkConnection: Sendable {
+    /// Stores what the jobs read, and reports on them. Fails after five seconds.
+    ///
+    /// - Parameters:
+    ///   - status: Nil keeps the stored one.
+    ///   - credentials: Sent each time, since a new Pod has none.
+    ///   - epoch: The record's. A request is refused if the agent has seen a higher one.
+    func observeWork(
+        _ record: ClusterRecord,
+        status: ClusterStatus?,
+        requests: [EtcdBackup],
+        credentials: JobCredentials,
+        epoch: UInt64
+    ) async throws(OperatorError) -> WorkReport
+
+    /// - Parameter serial: Greater than that of every order that was sent to this agent before,
+    ///   with a sequence above 0. Of `startJob`, only the epoch is checked.
+    func sendWork(
+        _ order: WorkOrder,
+        uid: String,
+        serial: Order.Serial
+    ) async throws(OperatorError) -> OrderResult
+}
+
+/// What the operator asks a work Pod's agent to do. Each order can be repeated, and needs an
+/// earlier `observeWork`. As for `Order`, nothing is renamed or removed.
+package enum WorkOrder: Sendable, Codable {
+    /// Sets `job`, and returns at once. If the same job is running, that one is named; if another
+    /// of its kind is, the error is `.locked`.
+    case startJob(job: BackgroundJob)
+    case cancelFetch
+    case dropFetchedSnapshot
+    /// Sets `chunk`, and with the last chunk `sha256`. `path` is `PreparedRestore.snapshot`.
+    case readSnapshot(path: String, offset: Int64)
+    /// Stores a chunk for `keepSafetyBackup`. Offset 0 discards what was stored before.
+    case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
+    /// Durably keeps what `writeSnapshot` stored, if it has this hash, for the next backup to
+    /// upload. `record` is in the phase `retiring` of a restore.
+    case keepSafetyBackup(record: ClusterRecord, sha256: String)
+    case clearFetchedSnapshot
+}
+
+/// What a work Pod's volume holds, and the state of its jobs.
+package struct WorkReport: Sendable, Codable {
+    package struct Job: Hashable, Sendable, Codable {
+        /// Identifies the agent's process. Jobs do not outlive it.
+        package var agent: String
+        package var number: Int
+
+        package init(agent: String, number: Int) {
+            self.agent = agent
+            self.number = number
+        }
+    }
+
+    package struct JobResult: Sendable, Codable {
+        package var job: Job
+        /// Nil if the job succeeded.
+        package var failure: OperatorError?
+
+        package init(job: Job, failure: OperatorError?) {
+            self.job = job
+            self.failure = failure
+        }
+    }
+
+    /// Identifies the agent's process.
+    package var agent: String
+    /// Nil if the record's spec names no store.
+    package var backups: BackupObservation?
+    package var lastBackup: String?
+    package var pruneWarning: String?
+    package var lastDrill: DrillObservation?
+    package var prepared: PreparedRestore?
+    package var fetchProgress: String?
+    package var running: [Job] = []
+    /// The last 32 jobs that exited. The other fields include what they recorded.
+    package var results: [JobResult] = []
+    /// The IDs of the restores whose safety backup is on this volume and not yet in a store.
+    package var unstoredSafetyBackups: [String] = []
+    /// Why no job can use the store, such as a missing key of a Secret.
+    package var problem: String?
+
+    package init(agent: String) {
+        self.agent = agent
+    }
+}
+
+extension AgentRequest {
+    package static let observeWorkPath = "/v1/work/observe"
+    package static let workOrderPath = "/v1/work/order"
+
+    package struct ObserveWork: Sendable, Codable {
+        package let recipient: Recipient
+        package let record: ClusterRecord
+        package let epoch: UInt64
+        package var status: ClusterStatus?
+        package var requests: [EtcdBackup] = []
+        /// Identifies the Kubernetes cluster.
+        package var site: String?
+        package var credentials: JobCredentials?
+
+        package init(to recipient: Recipient, record: ClusterRecord, epoch: UInt64) {
+            self.recipient = recipient
+            self.record = record
+            self.epoch = epoch
+        }
+    }
+
+    package struct ExecuteWork: Sendable, Codable {
+        package let recipient: Recipient
+        package let uid: String
+        package let serial: Order.Serial
+        package let order: WorkOrder
+
+        package init(
+            _ order: WorkOrder,
+            to recipient: Recipient,
+            uid: String,
+            serial: Order.Serial
+        ) {
+            self.recipient = recipient
+            self.uid = uid
+            self.serial = serial
+            self.order = order
+        }
+    }
+}

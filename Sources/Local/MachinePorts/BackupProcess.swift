@@ -1,0 +1,103 @@
+import BackupJobs
+package import ClusterAPI
+package import Controller
+package import Machine
+package import Planning
+import StateFiles
+import Synchronization
+
+/// Runs each job as a child process, `etcd-operator backup`. A hung store or a large database
+/// cannot stall the operator, and a job finishes even if the operator exits.
+package struct BackupProcess: BackupWork {
+    let cluster: ClusterDirectory
+    let stateDirectory: String
+    let memberBinary: String
+    let events: FileEvents
+    private let fetching = Fetching()
+
+    private final class Fetching: Sendable {
+        let process = Mutex<ToolProcess?>(nil)
+    }
+
+    package init(
+        cluster: ClusterDirectory,
+        stateDirectory: String,
+        memberBinary: String,
+        events: FileEvents
+    ) {
+        self.cluster = cluster
+        self.stateDirectory = stateDirectory
+        self.memberBinary = memberBinary
+        self.events = events
+    }
+
+    package func cancelFetch() async {
+        fetching.process.withLock { $0?.kill() }
+    }
+
+    package func dropFetchedSnapshot() async throws(OperatorError) {
+        try cluster.dropPreparedRestore()
+    }
+
+    package func run(_ job: BackgroundJob) async throws(OperatorError) {
+        switch job {
+        case .take(let order):
+            let request = order.request.map { ["--request", $0] } ?? []
+            // Members have priority, unless a user is waiting for the backup.
+            let niceness: Int32? = order.request == nil ? 10 : nil
+            var options = ["--scheduled", "--output", "name"] + request
+            if !order.isScheduled, order.request == nil { options.append("--automatic") }
+            try await run("create", options, niceness: niceness)
+        case .checkStore: try await run("look", [], niceness: 10)
+        case .writeDeltaLog: try await run("follow", [])
+        case .fetch(let restore):
+            defer { fetching.process.withLock { $0 = nil } }
+            // Every user of the machine can read the arguments, and the URL may hold a secret.
+            let secret = restore.url == nil ? [] : ["--url-of-spec"]
+            try await run("prepare", ["--restore", restore.argument] + secret) { process in
+                fetching.process.withLock { $0 = process }
+            }
+        case .drill: try await run("verify", ["latest", "--restore", "--scheduled"], niceness: 19)
+        }
+    }
+
+    private func run(
+        _ command: String,
+        _ options: [String],
+        niceness: Int32? = nil,
+        begun: (ToolProcess) -> Void = { _ in }
+    ) async throws(OperatorError) {
+        let folder = cluster.backups
+        try cluster.makeFolder(folder.path)
+        let arguments =
+            [
+                "backup", command, cluster.name.name, "--namespace", cluster.name.namespace,
+                "--state-dir", stateDirectory, "--member-binary", memberBinary,
+            ] + options
+        // The running binary, even if it was replaced since. It may need credentials.
+        _ = try await ToolRunner(events: events, niceness: niceness).run(
+            "/proc/self/exe",
+            arguments,
+            environment: wholeEnvironment(),
+            log: "\(folder.path)/\(command).log",
+            begun: begun
+        )
+    }
+}
+
+extension ClusterSpec.Restore {
+    /// All of it but the URL, for a command line.
+    package var argument: String {
+        var shown = self
+        shown.url = nil
+        return String(decoding: JSON.encode(shown, pretty: false), as: UTF8.self)
+    }
+
+    /// Nil for a text that `argument` did not make.
+    package init?(argument: String) {
+        guard let restore = try? JSON.decode(Self.self, from: Array(argument.utf8)) else {
+            return nil
+        }
+        self = restore
+    }
+}

@@ -1,0 +1,117 @@
+import BackupJobs
+import ClusterAPI
+package import Controller
+import DiskIO
+import Logging
+import Machine
+package import Planning
+import StateFiles
+import Storage
+import Synchronization
+
+extension DirectoryVolumes {
+    package func maintain(_ record: ClusterRecord) async {
+        // If this fails, the state of the members' directories reports the missing sentinel.
+        if record.phase != .planned { try? directory.renewSentinel(record) }
+        if let ballast, let free = try? directory.disk.freeSpace(directory.path) {
+            // The next reconcile tries again.
+            _ = try? ballast.adjust(to: free)
+        }
+        for member in record.members {
+            let files = directory.member(member.name)
+            // The log of an exited member does not grow, and its last lines explain the exit.
+            guard processes.process(using: files.data) != .none else { continue }
+            do throws(OperatorError) {
+                try MemberLog(path: files.log, disk: directory.disk).trim()
+            } catch {
+                logger.warning("cannot rotate a member log", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
+    package func state(of member: String, in record: ClusterRecord) async -> DirectoryState {
+        directory.member(member).state(in: record)
+    }
+
+    package func observe(
+        _ member: ClusterRecord.Member,
+        in record: ClusterRecord,
+        isRunning: Bool
+    ) async -> VolumeObservation {
+        let files = directory.member(member.name)
+        var lockedBy: String?
+        do throws(OperatorError) {
+            // A separate disk that is dead or read-only cannot be locked. The member reports that
+            // itself when it is started.
+            if !isRunning { try files.claimToMove()?.release() }
+        } catch {
+            lockedBy = error.description
+        }
+        var volume = VolumeObservation(state: files.state(in: record))
+        volume.lockedBy = lockedBy
+        volume.lacksDatabase = isRunning && volume.state == .intact && files.lacksDatabase
+        // A file may vanish during the walk; the next observation measures again.
+        if isRunning, !member.isVoter { volume.received = try? directory.disk.size(of: files.data) }
+        return volume
+    }
+
+    package func walEnd(of member: String) async throws(OperatorError) -> WALEnd {
+        let files = directory.member(member)
+        // A process may have opened the data since it was observed (safety rule 12).
+        try files.claimToMove()?.release()
+        do throws(WALError) {
+            let wal = try Survivor.read(dataDirectory: files.data, on: directory.disk)
+            return WALEnd(term: wal.last.term, index: wal.last.index, commit: wal.commit)
+        } catch {
+            if case .disk(let cause) = error { throw OperatorError(state: cause) }
+            throw OperatorError(.damaged, "\(error)")
+        }
+    }
+
+    package func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool {
+        try await tools.traits(of: directory.member(member).data).isAuthEnabled
+    }
+
+    // MARK: - Free space
+
+    package func space(of record: ClusterRecord) async -> (own: DiskSpace?, others: [DiskSpace]) {
+        (ownSpace(), otherDisks(record))
+    }
+
+    /// The lesser of the free space of the cluster's directory and of `members/`, which may be a
+    /// separate disk. Nil if it cannot be read.
+    private func ownSpace() -> DiskSpace? {
+        let members = directory.path + "/members"
+        guard let free = try? directory.disk.freeSpace(directory.path) else { return nil }
+        let forMembers = DiskSpace(free: (try? directory.disk.freeSpace(members)) ?? free)
+        var space = DiskSpace(free: min(free, forMembers.free))
+        if forMembers.isShort { space.trash = purgeableTrash(onDiskOf: members) }
+        return space
+    }
+
+    /// Leaves out a missing disk, which shows in the state of its members' directories.
+    private func otherDisks(_ record: ClusterRecord) -> [DiskSpace] {
+        let disk = directory.disk
+        let home = try? disk.status(directory.path)?.device
+        let paths = record.members.compactMap(\.disk) + record.accepted.spec.storage.paths
+        return Set(paths).sorted().compactMap { path in
+            guard let device = try? disk.status(path)?.device, device != home,
+                let free = try? disk.freeSpace(path)
+            else { return nil }
+            let members = record.members.filter { $0.disk == path }.map(\.name)
+            var space = DiskSpace(free: free, folder: path, members: members)
+            if space.isShort { space.trash = purgeableTrash(onDiskOf: path) }
+            return space
+        }
+    }
+
+    /// Leaves out what recently failed to be deleted, so that other entries are tried first.
+    private func purgeableTrash(onDiskOf path: String) -> [DiskSpace.Trash] {
+        let found = (try? directory.trash(onDiskOf: path)) ?? []
+        let failedAt = stuckTrash.withLock { $0 }
+        let now = clocks.monotonicNow()
+        return found.filter { entry in
+            failedAt[entry.path].map { now - $0 >= .seconds(600) } ?? true
+        }
+    }
+}
