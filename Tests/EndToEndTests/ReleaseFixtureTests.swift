@@ -4,6 +4,7 @@ import Foundation
 import NIOCore
 import NIOPosix
 import SwiftProtobuf
+import TLS
 import TestKit
 import Testing
 
@@ -11,8 +12,11 @@ extension EndToEndTests {
     /// What earlier releases stored opens intact. `.ci/make-fixture` makes the archives and shows
     /// which keys were written at which revision.
     @Suite(.serialized) struct ReleaseFixtureTests {
-        static let releases = ["502078e"]
-        static let clusters = ["plain", "encrypted"]
+        static let releases = ["502078e", "0306a36"]
+
+        static func clusters(of release: String) -> [String] {
+            ["plain", "encrypted"] + (release == "502078e" ? [] : ["secure"])
+        }
 
         /// The whole keyspace at each revision. The full backups end at revision 4.
         static let history: [Int64: [String: String]] = [
@@ -28,11 +32,14 @@ extension EndToEndTests {
         {
             let fixture = try await ReleaseFixture(release)
             defer { fixture.directory.remove() }
-            let before = try Self.clusters.map(fixture.status)
-            let journals = try Self.clusters.map { try fixture.storedLines("journal", of: $0) }
-            let events = try Self.clusters.map { try fixture.storedLines("events", of: $0) }
+            let clusters = Self.clusters(of: release)
+            let before = try clusters.map(fixture.status)
+            let journals = try clusters.map { try fixture.storedLines("journal", of: $0) }
+            let events = try clusters.map { try fixture.storedLines("events", of: $0) }
+            let isSecure = clusters.contains("secure")
+            let storedLogin = isSecure ? try await fixture.login(to: "secure") : nil
             try await fixture.withOperator {
-                for (index, name) in Self.clusters.enumerated() {
+                for (index, name) in clusters.enumerated() {
                     let old = before[index]
                     try await eventually("\(name) is ready", within: .seconds(60)) {
                         let status = try fixture.status(name)
@@ -43,8 +50,14 @@ extension EndToEndTests {
                     let clusterID = try #require(old["clusterID"] as? String)
                     #expect(status["clusterID"] as? String == clusterID)
                     #expect(Self.memberIDs(status) == Self.memberIDs(old))
+                    let login = name == "secure" ? try await fixture.login(to: name) : nil
+                    if let login {
+                        // The client certificate is renewed once the archive is a year old.
+                        #expect(login.authorities == storedLogin?.authorities)
+                        #expect(login.root == storedLogin?.root)
+                    }
                     for endpoint in try #require(status["endpoints"] as? [String]) {
-                        try await checkHistory(at: endpoint)
+                        try await checkHistory(at: endpoint, as: login)
                     }
                     let journal = try await fixture.run("journal", name, "-o", "json")
                     for line in journals[index] {
@@ -58,7 +71,9 @@ extension EndToEndTests {
             }
         }
 
-        @Test(arguments: releases, clusters)
+        @Test(
+            arguments: releases.flatMap { release in clusters(of: release).map { (release, $0) } }
+        )
         func `stored backups and delta logs restore without the state directory`(
             release: String,
             name: String
@@ -101,10 +116,12 @@ extension EndToEndTests {
             (status["members"] as? [[String: Any]] ?? []).compactMap { $0["id"] as? String }
         }
 
-        private func checkHistory(at endpoint: String) async throws {
+        private func checkHistory(at endpoint: String, as login: Login?) async throws {
             let client = EtcdClient(
                 endpoint: endpoint,
-                group: MultiThreadedEventLoopGroup.singleton
+                group: MultiThreadedEventLoopGroup.singleton,
+                user: { login?.root },
+                tls: { login?.tls }
             )
             for (revision, keys) in Self.history {
                 let response = try await client.range(
@@ -126,6 +143,13 @@ extension EndToEndTests {
             await client.close()
         }
     }
+}
+
+/// What `etcd-operator credentials` gives a client.
+private struct Login {
+    let authorities: String
+    let root: EtcdUser
+    let tls: TLSSettings
 }
 
 /// An unpacked archive whose specs name its new location, and whose members run the current binary.
@@ -155,6 +179,20 @@ private struct ReleaseFixture {
 
     func status(_ cluster: String) throws -> [String: Any] {
         try readStatus("\(state)/clusters/default/\(cluster)/status.json")
+    }
+
+    func login(to cluster: String) async throws -> Login {
+        let output = "\(directory.path)/credentials"
+        try await run("credentials", cluster, "--output-dir", output)
+        func text(_ name: String) throws -> String {
+            String(decoding: try readFile("\(output)/\(name)"), as: UTF8.self)
+        }
+        var tls = TLSSettings()
+        tls.trustedCAs = .text(try text("ca.crt"))
+        tls.certificate = .text(try text("tls.crt"))
+        tls.key = .text(try text("tls.key"))
+        let root = EtcdUser(name: "root", password: try text("root-password"))
+        return Login(authorities: try text("ca.crt"), root: root, tls: tls)
     }
 
     /// The lines of a cluster's `journal` or `events` file; there must be some.
