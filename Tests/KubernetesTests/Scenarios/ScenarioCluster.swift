@@ -18,16 +18,20 @@ struct ScenarioCluster: Sendable {
 
     /// Installs the operator, starts the cluster, runs `body`, and deletes the namespace.
     ///
-    /// - Parameter manifest: Declares the cluster instead of the sample.
+    /// - Parameters:
+    ///   - manifest: Declares the cluster instead of the sample.
+    ///   - release: Installed instead of `E2E_IMAGE` and this checkout's chart.
     static func run(
         _ name: String,
         manifest: String? = nil,
         followsSecrets: Bool = false,
+        release: (image: String, checkout: String)? = nil,
         _ body: (ScenarioCluster) async throws -> Void
     ) async throws {
         let start = ContinuousClock.now
-        let image = try #require(environment("E2E_IMAGE"))
-        try await ScenarioOperator.install(image: image)
+        let image = try #require(release?.image ?? environment("E2E_IMAGE"))
+        let checkout = release?.checkout ?? repositoryRoot()
+        try await ScenarioOperator.install(image: image, checkout: checkout)
         report("install the chart", since: start)
 
         let cluster = ScenarioCluster(
@@ -103,8 +107,9 @@ struct ScenarioCluster: Sendable {
         try await namespace.get(Self.object, template)
     }
 
+    /// The members' Pods.
     func pods() async throws -> [ScenarioPod] {
-        try await namespace.pods(Self.selector)
+        try await namespace.pods(Self.selector + ",etcd-operator.dev/member")
     }
 
     /// The Pods of the members that do not lead.

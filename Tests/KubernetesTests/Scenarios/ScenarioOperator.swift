@@ -8,6 +8,7 @@ enum ScenarioOperator {
     /// Installs or upgrades the chart and waits for its Pods. A new `marker` restarts them.
     static func install(
         image: String,
+        checkout: String = repositoryRoot(),
         marker: String = "installed",
         options: [String] = []
     ) async throws {
@@ -16,7 +17,7 @@ enum ScenarioOperator {
         }
         try await namespace.create()
         let arguments: [String] = [
-            "upgrade", "--install", "etcd-operator", "\(repositoryRoot())/Charts/etcd-operator",
+            "upgrade", "--install", "etcd-operator", "\(checkout)/Charts/etcd-operator",
             "--namespace=\(namespace.name)", "--wait", "--timeout=2m",
             "--set-string=image.repository=\(image[..<colon])",
             "--set-string=image.tag=\(image[colon...].dropFirst())",

@@ -12,7 +12,7 @@ extension ScenarioTests {
     private static let labAddress = "10.200.0.1"
 
     /// Every write before the restore's target, or before the last flush, must survive.
-    @Test(.allScenarios, .kubeLab)
+    @Test(.gateScenarios, .kubeLab)
     func `continuous backups to S3 restore a point in time and a total loss`() async throws {
         try await S3Server.withMoto(on: Self.labAddress) { server in
             try await ScenarioCluster.run("s3") { cluster in

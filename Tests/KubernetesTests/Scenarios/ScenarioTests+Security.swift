@@ -8,7 +8,7 @@ import Testing
 
 extension ScenarioTests {
     /// The change of peer URLs needs a fourth node.
-    @Test(.allScenarios) func `a running cluster is secured, rotated, healed and restored`()
+    @Test(.gateScenarios) func `a running cluster is secured, rotated, healed and restored`()
         async throws
     {
         try await ScenarioCluster.run("secure", followsSecrets: true) { cluster in
@@ -25,7 +25,7 @@ extension ScenarioTests {
                 let victims = Array(try await cluster.followers().prefix(1))
                 try await replaceVolumes(of: victims, in: cluster)
             }
-            try await cluster.backUpAndRestore()
+            try await cluster.restore(keeping: cluster.backUpToClaim())
         }
     }
 
@@ -42,7 +42,7 @@ extension ScenarioTests {
         ) { cluster in
             try await cluster.step("refuse other clients") { try await cluster.waitUntilSecured() }
             try await cluster.step("delete the leader's Pod") { try await deleteLeader(cluster) }
-            try await cluster.backUpAndRestore()
+            try await cluster.restore(keeping: cluster.backUpToClaim())
         }
     }
 }
@@ -96,8 +96,8 @@ extension ScenarioCluster {
         try await waitUntilReady()
     }
 
-    /// Every write before the backup must survive, and the restored cluster must be closed too.
-    fileprivate func backUpAndRestore() async throws {
+    /// Returns the number of writes that the backup must hold.
+    func backUpToClaim() async throws -> Int {
         let kept = writes
         try await step("back up") {
             try await namespace.apply(
@@ -118,6 +118,11 @@ extension ScenarioCluster {
                 try await namespace.get("etcdbackup/first", "{.status.phase}") == "Taken"
             }
         }
+        return kept
+    }
+
+    /// Restores the latest backup. The restored cluster must refuse other clients too.
+    func restore(keeping kept: Int) async throws {
         try await step("restore", keeping: kept) {
             try await patch(#"{"restore":{"id":"undo","from":{"backup":"latest"}}}"#)
             try await pollKubernetes("the cluster is in incarnation 2") {

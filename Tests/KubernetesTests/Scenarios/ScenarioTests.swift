@@ -10,10 +10,15 @@ extension Trait where Self == ConditionTrait {
         )
     }
 
-    static var allScenarios: Self {
+    /// The scenarios that every change must pass, beside the core one.
+    static var gateScenarios: Self { scenarios("gate", "all") }
+    static var allScenarios: Self { scenarios("all") }
+
+    /// Runs if `E2E_SCENARIOS` names one of these sets.
+    static func scenarios(_ sets: String...) -> Self {
         .enabled(
-            if: environment("E2E_ALL") == "1",
-            "SKIPPED: set KUBECONFIG, E2E_IMAGE and E2E_ALL=1, or run .ci/kubernetes all"
+            if: sets.contains(environment("E2E_SCENARIOS") ?? "core"),
+            "SKIPPED: run .ci/kubernetes \(sets[0])"
         )
     }
 
@@ -29,7 +34,8 @@ extension Trait where Self == ConditionTrait {
 /// acknowledged write must be readable. The tests must be able to resolve and reach Services.
 @Suite(.serialized, .kubernetesCluster)
 struct ScenarioTests {
-    @Test func `the quickstart survives deletions and an operator upgrade`() async throws {
+    @Test(.scenarios("core", "gate", "all"))
+    func `the quickstart survives deletions and an operator upgrade`() async throws {
         try await ScenarioCluster.run("core") { cluster in
             // Created first, so that its grace period passes during the other steps.
             try await cluster.namespace.apply(Self.clusterWithoutStorageClass)
@@ -40,14 +46,18 @@ struct ScenarioTests {
             }
             try await cluster.step("kubectl plugin") { try await cluster.checkPlugin() }
             try await cluster.step("delete and apply again") { try await reapply(cluster) }
-            try await cluster.step("helm upgrade") { try await upgradeOperator(cluster) }
+            try await cluster.step("helm upgrade") {
+                // Another name of the same image. Without it, only the operator restarts.
+                let image = environment("E2E_UPGRADE_IMAGE") ?? environment("E2E_IMAGE")
+                try await upgradeOperator(cluster, to: try #require(image))
+            }
             try await cluster.step("report a missing storage class") {
                 try await waitForStorageClassReport(in: cluster.namespace)
             }
         }
     }
 
-    @Test(.allScenarios, .kubeLab)
+    @Test(.gateScenarios, .kubeLab)
     func `a rollout finishes after the leading operator is killed`() async throws {
         try await ScenarioCluster.run("rollout") { cluster in
             let old = try await cluster.pods()
@@ -94,7 +104,7 @@ struct ScenarioTests {
         }
     }
 
-    @Test(.allScenarios) func `every node can be drained in turn`() async throws {
+    @Test(.gateScenarios) func `every node can be drained in turn`() async throws {
         try await ScenarioCluster.run("drain") { cluster in
             let nodes = try await cluster.namespace.get("nodes", "{.items[*].metadata.name}")
             for node in nodes.components(separatedBy: " ") {
@@ -181,10 +191,8 @@ extension ScenarioTests {
         try #require(after == before)
     }
 
-    /// `E2E_UPGRADE_IMAGE` is another name of the image. Without it, only the operator restarts.
-    private func upgradeOperator(_ cluster: ScenarioCluster) async throws {
-        let name = environment("E2E_UPGRADE_IMAGE") ?? environment("E2E_IMAGE")
-        let image = try #require(name)
+    /// Upgrades the chart, which must restart no member.
+    func upgradeOperator(_ cluster: ScenarioCluster, to image: String) async throws {
         let pods = try await cluster.pods()
         let restarts = try await cluster.get("{.status.members[*].restarts}")
         let oldOperators = try await ScenarioOperator.pods().map { $0.uid }

@@ -1,0 +1,63 @@
+import Foundation
+import TestKit
+import Testing
+
+extension ScenarioTests {
+    @Test(.scenarios("upgrade"))
+    func `members of the previous release heal and restore under the new operator`() async throws {
+        let new = try #require(environment("E2E_IMAGE"))
+        let old = try #require(environment("E2E_PREVIOUS_IMAGE"))
+        let checkout = try #require(environment("E2E_PREVIOUS_CHECKOUT"))
+        let path = "\(checkout)/Manifests/kubernetes/samples/secure.yaml"
+        let sample = try String(contentsOfFile: path, encoding: .utf8)
+        try await ScenarioCluster.run(
+            "upgrade",
+            manifest: sample.replacingOccurrences(of: "name: secure", with: "name: quickstart"),
+            followsSecrets: true,
+            release: (old, checkout)
+        ) { cluster in
+            let kept = try await cluster.backUpToClaim()
+            let before = try await cluster.pods()
+            try await cluster.step("helm upgrade") {
+                try await upgradeOperator(cluster, to: new)
+                try await pollKubernetes("the work Pod has the new image") {
+                    try await cluster.images(of: "!etcd-operator.dev/member") == [new]
+                }
+                let after = try await cluster.pods()
+                try #require(after == before)
+            }
+            try await cluster.step("delete the leader's Pod") { try await deleteLeader(cluster) }
+            try await cluster.step("delete a PVC and its Pod") {
+                let victims = Array(try await cluster.followers().prefix(1))
+                try await replaceVolumes(of: victims, in: cluster)
+            }
+            try await cluster.requireMembers(toRun: old)
+            try await cluster.restore(keeping: kept)
+            try await cluster.requireMembers(toRun: old)
+            try await cluster.step("upgrade the members") {
+                let pods = try await cluster.pods()
+                try await cluster.patch(#"{"restartedAt":"2026-01-01T00:00:00Z"}"#)
+                try await cluster.waitUntilReady(without: pods)
+            }
+            try await cluster.requireMembers(toRun: new)
+        }
+    }
+}
+
+extension ScenarioCluster {
+    /// The images of the cluster's Pods that match a label selector.
+    fileprivate func images(of selector: String) async throws -> Set<String> {
+        let output = try await namespace.kubectl(
+            "get",
+            "pods",
+            "--selector=\(Self.selector),\(selector)",
+            "--output=jsonpath={.items[*].spec.containers[*].image}"
+        )
+        return Set(output.components(separatedBy: " "))
+    }
+
+    fileprivate func requireMembers(toRun image: String) async throws {
+        let found = try await images(of: "etcd-operator.dev/member")
+        if found != [image] { throw ScenarioFailure("members run \(found), not \(image)") }
+    }
+}
