@@ -5,7 +5,8 @@ struct PackageManifest {
 
     init() throws {
         let text = try SourceFile(reading: "Package.swift").lines.joined(separator: "\n")
-        let declaration = /\(\s*name: "([^"]+)"(?:,\s*dependencies: \[([^\]]*)\])?/
+        let declaration =
+            /(?:[tT]arget|Library|plugin)\(\s*name: "([^"]+)"(?:,\s*dependencies: \[([^\]]*)\])?/
         var found: [String: Set<String>] = [:]
         for match in text.matches(of: declaration) {
             let names = (match.2 ?? "").matches(of: /"([^"]+)"/).map { String($0.1) }
