@@ -15,8 +15,7 @@ COPY Sources Sources
 # SwiftPM rejects a package whose test directories are missing.
 COPY Tests Tests
 ARG COMMIT
-# .ci/image strips the binaries, so debug information would only cost time.
-RUN BUILD_COMMIT=$COMMIT .ci/build -debug-info-format none
+RUN BUILD_COMMIT=$COMMIT .ci/build
 COPY .ci/image .ci/copy-executable.c .ci/
 COPY LICENSE ./
 COPY Manifests/debian/copyright Manifests/debian/
