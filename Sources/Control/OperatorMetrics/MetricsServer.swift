@@ -107,14 +107,12 @@ package struct MetricsServer: Sendable {
                 }
                 return channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-                    return try Connection(wrappingChannelSynchronously: channel)
+                    return try Connection(accepted: channel)
                 }
             }
         try await server.executeThenClose { connections in
             await withDiscardingTaskGroup { tasks in
                 do {
-                    // None waits here: NIO ends the program over one that nobody has taken when the
-                    // operator ends.
                     for try await connection in connections {
                         tasks.addTask { await answer(connection) }
                     }

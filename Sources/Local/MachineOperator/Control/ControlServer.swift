@@ -6,6 +6,7 @@ import Logging
 import Machine
 import NIOCore
 import NIOPosix
+import OperatorMetrics
 import StateFiles
 
 /// Takes commands of this user on a Unix socket.
@@ -56,7 +57,7 @@ struct ControlServer {
                 cleanupExistingSocketFile: true
             ) { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try Connection(wrappingChannelSynchronously: channel)
+                    try Connection(accepted: channel)
                 }
             }
             restrictToOwner(path)

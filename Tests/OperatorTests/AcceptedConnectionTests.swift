@@ -1,0 +1,26 @@
+import NIOCore
+import NIOPosix
+import OperatorMetrics
+import Testing
+
+@Suite struct AcceptedConnectionTests {
+    /// Without `init(accepted:)`, the operator crashed if a client connected while it stopped.
+    @Test func `a connection that is never served can be dropped`() async throws {
+        let group = MultiThreadedEventLoopGroup.singleton
+        let accepted = group.next().makePromise(of: (any Channel).self)
+        let server = try await ServerBootstrap(group: group).childChannelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                _ = try NIOAsyncChannel<ByteBuffer, ByteBuffer>(accepted: channel)
+                accepted.succeed(channel)
+            }
+        }.bind(host: "127.0.0.1", port: 0).get()
+        let address = try #require(server.localAddress)
+        let client = try await ClientBootstrap(group: group).connect(to: address).get()
+        let connection = try await accepted.futureResult.get()
+
+        try await client.close()
+        try await connection.closeFuture.get()
+        #expect(!connection.isActive)
+        try await server.close()
+    }
+}
