@@ -22,6 +22,9 @@ let arguments: Target.Dependency = .product(
     name: "ArgumentParser",
     package: "swift-argument-parser"
 )
+// SwiftNIO links these two, so they are pinned too. SwiftPM warns unless a target names them.
+let atomics: Target.Dependency = .product(name: "Atomics", package: "swift-atomics")
+let deques: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
 
 /// The executables.
 let programs: [Target] = [
@@ -202,7 +205,7 @@ let libraries: [Target] = [
     .target(name: "PlainText"),
     .target(name: "Prometheus"),
     .target(name: "ProtobufWire"),
-    .target(name: "TLS", dependencies: ["CTLS", nioCore]),
+    .target(name: "TLS", dependencies: ["CTLS", nioCore, atomics, deques]),
     .target(name: "YAML", dependencies: ["CLibYAML"]),
 ]
 
@@ -401,6 +404,8 @@ let package = Package(
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
+        .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
+        .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
         .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0", traits: []),
