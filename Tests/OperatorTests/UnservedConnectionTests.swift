@@ -3,7 +3,7 @@ import NIOPosix
 import OperatorMetrics
 import Testing
 
-@Suite struct AcceptedConnectionTests {
+@Suite struct UnservedConnectionTests {
     /// Without `init(accepted:)`, the operator crashed if a client connected while it stopped.
     @Test func `a connection that is never served can be dropped`() async throws {
         let group = MultiThreadedEventLoopGroup.singleton
