@@ -5,8 +5,8 @@ import Synchronization
 /// State that the workers of all clusters share.
 ///
 /// If many members seem to fail at once, the fault is more likely the operator's, and its probes
-/// justify no disruptive step (safety rule 16). The fleet also limits how many clusters replace
-/// members, defragment or run backup jobs at a time.
+/// justify no disruptive step (safety rule 16). Where clusters share a machine, the fleet also
+/// limits how many of them replace members, defragment or run backup jobs at a time.
 package final class Fleet: Sendable {
     private struct Cluster {
         /// Since when each running member has failed its probes.
@@ -21,6 +21,7 @@ package final class Fleet: Sendable {
         var jobs: [BackgroundJob.Kind: Duration] = [:]
     }
 
+    private let sharesMachine: Bool
     private let clusters = Mutex<[ClusterName: Cluster]>([:])
     /// Failures this close together count as one event.
     private static let failureWindow = Duration.seconds(10)
@@ -37,7 +38,10 @@ package final class Fleet: Sendable {
     /// A job that takes longer may be hung on its store, and no longer counts toward the limit.
     private static let jobTimeout = Duration.seconds(3600)
 
-    package init() {}
+    /// - Parameter sharesMachine: If false, no cluster waits for another.
+    package init(sharesMachine: Bool = true) {
+        self.sharesMachine = sharesMachine
+    }
 
     package func observe(_ seen: Observation, _ record: ClusterRecord) -> FleetObservation {
         var own = Cluster()
@@ -54,7 +58,9 @@ package final class Fleet: Sendable {
             own.jobs = clusters[seen.name]?.jobs ?? [:]
             clusters[seen.name] = own
             var fleet = FleetObservation()
-            fleet.replacing = Fleet.count(clusters, but: seen.name, \.isReplacing)
+            if sharesMachine {
+                fleet.replacing = Fleet.count(clusters, but: seen.name, \.isReplacing)
+            }
             fleet.suspicion = Fleet.suspicion(in: clusters, at: seen.now.monotonic)
             return fleet
         }
@@ -64,7 +70,8 @@ package final class Fleet: Sendable {
     ///
     /// - Returns: What the step has to wait for; nil if it may run.
     package func acquirePermit(for step: Step, of cluster: ClusterName) -> String? {
-        clusters.withLock { clusters in
+        guard sharesMachine else { return nil }
+        return clusters.withLock { clusters in
             func others(_ isBusy: (Cluster) -> Bool) -> Int {
                 Fleet.count(clusters, but: cluster, isBusy)
             }
@@ -110,7 +117,8 @@ package final class Fleet: Sendable {
         of cluster: ClusterName,
         at now: Duration
     ) -> Bool {
-        clusters.withLock { clusters in
+        guard sharesMachine else { return true }
+        return clusters.withLock { clusters in
             let begins = clusters.values.compactMap { $0.jobs[job] }
             let busy = begins.count { now - $0 < Fleet.jobTimeout }
             guard busy < Fleet.jobLimits[job] ?? .max else { return false }

@@ -36,7 +36,7 @@ final class Supervisor: Sendable {
     private let scopes: [Scope]
     private let nodes: Informer
     private let deletion: DataDeletion
-    private let fleet = Fleet()
+    private let fleet = Fleet(sharesMachine: false)
     private let changed = Bell()
     private let workers = Mutex<[ClusterName: Running]>([:])
 

@@ -46,7 +46,7 @@ extension OperatorProcess {
             executor: executor,
             backups: WorkPodBackups(runtime),
             backupWork: nil,
-            fleet: Fleet(),
+            fleet: Fleet(sharesMachine: false),
             planner: { [self] seen in decide(seen) },
             progress: progress,
             background: { [self] body in runInBackground(body) }
