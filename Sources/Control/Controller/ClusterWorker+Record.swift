@@ -83,7 +83,7 @@ extension ClusterWorker {
         changed.sourceFolder = spec.sourceIdentity
         try await save(changed)
         guard isNewSpec else { return }
-        let message = "accepted generation \(wanted.metadata.generation) from \(spec.source)"
+        let message = "accepted generation \(wanted.metadata.shownGeneration) from \(spec.source)"
         await reporter.emit(.normal, .specAccepted, message)
     }
 

@@ -36,7 +36,8 @@ package struct ResourceSpecs: SpecProvider {
         await flushStatus()
 
         let decoded = EtcdCluster.decode(served: object.tree)
-        if let cluster = decoded.resource {
+        if var cluster = decoded.resource {
+            cluster.metadata.shownGeneration = object.generation
             records.publisher.observe(generation: object.generation)
             var spec = declare(cluster)
             spec.warnings = decoded.warnings.map { Self.describe($0) }

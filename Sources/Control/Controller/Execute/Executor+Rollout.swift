@@ -19,8 +19,8 @@ extension Executor {
             )
         }
         return .changed(
-            from: "generation \(before.metadata.generation)",
-            to: "generation \(target.metadata.generation)"
+            from: "generation \(before.metadata.shownGeneration)",
+            to: "generation \(target.metadata.shownGeneration)"
         )
     }
 

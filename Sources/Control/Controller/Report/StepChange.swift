@@ -40,7 +40,7 @@ extension ClusterRecord {
     fileprivate var phrases: [String] {
         [
             desired.rawValue, phase.rawValue,
-            "applied generation \(applied.metadata.generation)",
+            "applied generation \(applied.metadata.shownGeneration)",
         ] + members.map(\.journalPhrase)
     }
 }

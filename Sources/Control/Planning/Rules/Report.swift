@@ -66,7 +66,7 @@ extension ClusterView {
     }
 
     private func noteRollout(_ findings: inout Findings) {
-        let rollout = "the rollout of generation \(record.accepted.metadata.generation)"
+        let rollout = "the rollout of generation \(record.accepted.metadata.shownGeneration)"
         if let why = rolloutHalt {
             let message = "rollout halted (\(rolloutProgress)): \(why); change the spec to resume"
             findings.note(.unmet, .rolloutHalted, message)

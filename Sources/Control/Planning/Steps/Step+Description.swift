@@ -38,7 +38,7 @@ extension Step: CustomStringConvertible {
         case .enableAuthentication: "set up the root users and enable authentication"
         case .updateRootUsers: "update the root users"
         case .disableAuthentication: "disable authentication"
-        case .beginRollout(let target): "roll out generation \(target.metadata.generation)"
+        case .beginRollout(let target): "roll out generation \(target.metadata.shownGeneration)"
         case .update(let member): "restart \(member) with the new configuration"
         case .reconfigure(let member, _): "reconfigure \(member) from the current spec"
         case .markUpdated(let member): "mark \(member) as updated"

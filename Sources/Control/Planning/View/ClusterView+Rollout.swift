@@ -50,7 +50,7 @@ extension ClusterView {
             } else if record.members.contains(where: record.hasOldPeerScheme) {
                 "on \(record.rollout?.tls?.securesPeers == true ? "https" : "http") peer URLs"
             } else if let rollout = record.rollout {
-                "updated to generation \(rollout.target.metadata.generation)"
+                "updated to generation \(rollout.target.metadata.shownGeneration)"
             } else {
                 "on the storage paths in the spec"
             }
