@@ -151,7 +151,9 @@ extension ClusterView {
                 recheckAfter: .milliseconds(isRecent ? 200 : 500)
             ).plan
         }
+        let halt = findings.notes.first { $0.reason == .rolloutHalted }
         return findings.blockedProposal(seen.serving.isEmpty ? .recovering : .running)?.plan
+            ?? halt.map { Proposal.refuse($0.reason, because: $0.message, .running).plan }
             ?? Plan(reason: "\(total) healthy", phase: .running, recheckAfter: .seconds(10))
     }
 }

@@ -60,6 +60,7 @@ final class StatusPublisher: Sendable {
         status.updated = now
         status.plan = PlanStatus(reason: message, blockedBy: reason)
         status.set(.ready, .false, reason: reason, message: message, at: now)
+        status.markStalled(reason: reason, message: message, at: now)
         state.withLock { state in
             state.generation = generation
             state.rejected = status

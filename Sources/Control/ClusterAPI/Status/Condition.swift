@@ -23,6 +23,10 @@ package struct Condition: Hashable, Sendable, Codable {
         case authenticationEnforced = "AuthenticationEnforced"
         /// Present while TLS is in use: the wanted certificates are usable and have not expired.
         case certificatesValid = "CertificatesValid"
+        /// Not ready, and expected to become so without help. Flux and kstatus read this.
+        case reconciling = "Reconciling"
+        /// Not ready, and not expected to become so until a user acts.
+        case stalled = "Stalled"
     }
 
     package enum Status: String, CaseIterable, Hashable, Sendable, Codable {

@@ -1,4 +1,4 @@
-import ClusterAPI
+package import ClusterAPI
 
 /// The status, reason and message of a condition.
 typealias ConditionValue = (status: Condition.Status, reason: Reason, message: String)
@@ -80,6 +80,30 @@ extension ClusterStatus {
         } else {
             set(.ready, .false, reason: phase, message: failure ?? plan.reason, at: now)
         }
+        setOutlook(plan, isAtRest: isStopped && !plan.isChanging || plan.phase == .paused, at: now)
+    }
+
+    /// Tells a cluster that is not ready yet from one that needs a user.
+    private mutating func setOutlook(_ plan: Plan, isAtRest: Bool, at now: Timestamp) {
+        guard let ready = condition(.ready) else { return }
+        var stall: (reason: String, message: String)?
+        if let unmet = plan.notes.first(where: { $0.weight == .unmet }) {
+            stall = (unmet.reason.rawValue, unmet.message)
+        } else if let blocker = plan.blockedBy, blocker != .paused, ready.status != .true {
+            stall = (blocker.rawValue, plan.reason)
+        }
+        if let stall { return markStalled(reason: stall.reason, message: stall.message, at: now) }
+        if ready.status == .true || isAtRest {
+            set(.reconciling, .false, reason: ready.reason, message: "", at: now)
+        } else {
+            set(.reconciling, .true, reason: ready.reason, message: ready.message, at: now)
+        }
+        set(.stalled, (.false, .asExpected, ""), at: now)
+    }
+
+    package mutating func markStalled(reason: String, message: String, at now: Timestamp) {
+        set(.reconciling, .false, reason: reason, message: "", at: now)
+        set(.stalled, .true, reason: reason, message: message, at: now)
     }
 }
 

@@ -107,7 +107,7 @@ extension Condition {
     /// A cluster that is left alone has each of these so.
     var isAsItShouldBe: Bool {
         switch type {
-        case .degraded, .progressing, .specMissing: status == .false
+        case .degraded, .progressing, .specMissing, .reconciling, .stalled: status == .false
         default: status == .true
         }
     }
