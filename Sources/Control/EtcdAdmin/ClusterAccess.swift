@@ -1,5 +1,6 @@
 package import Controller
 package import EtcdClient
+import GRPC
 package import NIOCore
 package import TLS
 
@@ -12,6 +13,8 @@ package struct ClusterAccess: Sendable {
     package var user: EtcdUser.Source?
     /// The certificate and CAs for https URLs.
     package var tls: TLSSettings.Source?
+    /// The IP address of a member's host, if it is known without DNS.
+    package var knownAddress: @Sendable (_ host: String) -> String? = { _ in nil }
 
     package init(user: EtcdUser.Source? = nil, tls: TLSSettings.Source? = nil) {
         self.user = user
@@ -19,11 +22,23 @@ package struct ClusterAccess: Sendable {
     }
 
     /// Never sends the password. It keeps the certificate, which reveals no secret.
-    package var anonymous: ClusterAccess { ClusterAccess(tls: tls) }
+    package var anonymous: ClusterAccess {
+        var access = self
+        access.user = nil
+        return access
+    }
 
     /// The caller closes the client.
     package func client(of url: String, group: any EventLoopGroup) -> EtcdClient {
-        EtcdClient(endpoint: url, group: group, user: user, tls: tls)
+        var configuration = GRPCClientConfiguration()
+        configuration.knownAddress = knownAddress
+        return EtcdClient(
+            endpoint: url,
+            group: group,
+            user: user,
+            tls: tls,
+            configuration: configuration
+        )
     }
 
     /// A client for long streams, which notices a member that hangs. The caller closes it.

@@ -13,14 +13,14 @@ package final class EtcdMembers: Members {
     /// Of members that somebody else runs. At such a URL there may be anybody, who is not to learn
     /// the operator's password.
     private let anonymousClients = Mutex<[String: EtcdClient]>([:])
-    private let knocks: Knocks
+    private let ports: PortChecks
     /// A defragmentation or compaction takes as long as the store is large.
     private static let longTimeout = TimeAmount.minutes(10)
 
     package init(group: any EventLoopGroup, access: ClusterAccess = ClusterAccess()) {
         self.group = group
         self.access = access
-        knocks = Knocks(group: group)
+        ports = PortChecks(group: group, knownAddress: access.knownAddress)
     }
 
     /// The URLs of which a connection is held.
@@ -31,7 +31,7 @@ package final class EtcdMembers: Members {
     package func look(at urls: [String]) async -> [MemberLook] {
         await close { !urls.contains($0) }
         let probes = urls.map { url in
-            MemberProbe(client: client(url)) { [knocks] in await knocks.isWithinReach(url) }
+            MemberProbe(client: client(url)) { [ports] in await ports.isWithinReach(url) }
         }
         var looks = await EtcdMembers.run(probes)
         let voter = looks.firstIndex { $0.probe.isServing && !$0.probe.isLearner }
@@ -224,7 +224,7 @@ package final class EtcdMembers: Members {
             return gone.values
         }
         for client in gone { await client.close() }
-        knocks.forget(where: isGone)
+        ports.forget(where: isGone)
     }
 
     private func anonymousClient(_ url: String) -> EtcdClient {

@@ -152,6 +152,7 @@ final class ClusterObserver {
         observed.killedAt = process.killedAt
         observed.drainingNode = process.drainingNode
         observed.receivesClients = process.receivesClients
+        observed.isNameResolved = process.isNameResolved
         if case .running = process.state {
             observed.probe = Probe(.unknown)
             observed.lacksDatabase = volume.lacksDatabase

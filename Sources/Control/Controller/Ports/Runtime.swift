@@ -96,6 +96,8 @@ package struct ProcessObservation: Hashable, Sendable {
     package var drainingNode: String?
     /// False while the runtime keeps clients away from it.
     package var receivesClients = true
+    /// False if its host name has not resolved to its current address yet.
+    package var isNameResolved = true
 
     package init(state: ProcessState, isStopping: Bool = false, killedAt: Duration? = nil) {
         self.state = state

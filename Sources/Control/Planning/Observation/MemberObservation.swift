@@ -45,6 +45,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var drainingNode: String?
     /// False while the runtime keeps clients away from it, as a Service does until a Pod is ready.
     package var receivesClients = true
+    /// False if its host name has not resolved to its current address yet.
+    package var isNameResolved = true
     /// The number of WAL syncs in the last five minutes that took over a second.
     package var slowSyncs: Int
     /// How many times this operator has restarted the member.

@@ -11,6 +11,13 @@ extension ClusterView {
             if case .foreign(let why) = member.observed.process {
                 findings.block(name, .foreignProcess, "\(name): \(why)")
             }
+            // Its peers cannot find it, and neither a restart nor a replacement would help.
+            if member.health == .unresponsive, !member.observed.isNameResolved {
+                let message =
+                    "\(name) is not serving, and \(member.record.slot.address) does not resolve to "
+                    + "its Pod; check the cluster's DNS"
+                findings.block(name, .nameUnresolved, message)
+            }
             if let reported = member.probe.clusterID, reported != record.clusterID {
                 foreign.append(member)
                 let message = "\(name) reports cluster ID \(reported), expected \(record.clusterID)"

@@ -92,6 +92,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case memberUpdated = "MemberUpdated"
     case membersNotServing = "MembersNotServing"
     case membersStopping = "MembersStopping"
+    case nameUnresolved = "NameUnresolved"
     case noBackup = "NoBackup"
     case noDrill = "NoDrill"
     case noQuorum = "NoQuorum"

@@ -51,6 +51,7 @@ package struct MemberEvidence: Sendable {
     package func process(at now: Duration) -> ProcessObservation {
         if let report {
             var process = report.process(at: now)
+            process.isNameResolved = report.isNameResolved
             if let node, node.isNodeDraining { process.drainingNode = node.name }
             process.receivesClients = pod?.condition("Ready")["status"].stringValue == "True"
             return process

@@ -39,9 +39,18 @@ struct OperatorIdentity: Sendable {
 }
 
 extension PodRuntime {
-    /// The operator dials members by their DNS names, which their certificates cover.
+    /// The operator dials members by their Pods' addresses, so that a DNS outage does not look like
+    /// a lost quorum. It verifies their certificates against their DNS names.
     package var access: ClusterAccess {
-        ClusterAccess(user: { try self.currentUser() }, tls: { try self.currentTLS() })
+        var access = ClusterAccess(user: { try self.currentUser() }, tls: { try self.currentTLS() })
+        access.knownAddress = { self.podAddress(of: $0) }
+        return access
+    }
+
+    private func podAddress(of host: String) -> String? {
+        let member = String(host.prefix { $0 != "." })
+        guard host == "\(member).\(context.name.peerDomain)" else { return nil }
+        return entry(of: member).evidence.pod?["status", "podIP"].stringValue
     }
 
     private func currentUser() throws(OperatorError) -> EtcdUser? {

@@ -33,7 +33,7 @@ struct ConnectAttempt: Sendable {
                     )
                 }
             }
-            .connect(resolving: host, port: port, on: loop)
+            .connect(resolving: configuration.knownAddress(host) ?? host, port: port, on: loop)
             .whenComplete { result in
                 switch result {
                 case .failure(let error):

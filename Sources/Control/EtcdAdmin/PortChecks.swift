@@ -5,25 +5,27 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Tries whether the way to a port is open: a connection is taken, or refused as nobody listens
-/// there. The system takes them for a process that stands still, up to a number, so each is tried
-/// seldom, and what was found stands in until then.
-final class Knocks: Sendable {
+/// Checks that the network path to a port works: a connection is accepted or actively refused.
+///
+/// Connections to a hung process fill its accept queue, so each result is reused for a while.
+final class PortChecks: Sendable {
     private let group: any EventLoopGroup
+    private let knownAddress: @Sendable (String) -> String?
     private let found = Mutex<[String: (isOpen: Bool, at: ContinuousClock.Instant)]>([:])
     private static let pause = Duration.seconds(10)
     private static let timeout = TimeAmount.seconds(1)
 
-    init(group: any EventLoopGroup) {
+    init(group: any EventLoopGroup, knownAddress: @escaping @Sendable (String) -> String?) {
         self.group = group
+        self.knownAddress = knownAddress
     }
 
     func isWithinReach(_ url: String) async -> Bool {
         let now = ContinuousClock.now
-        if let last = found.withLock({ $0[url] }), now - last.at < Knocks.pause {
+        if let last = found.withLock({ $0[url] }), now - last.at < PortChecks.pause {
             return last.isOpen
         }
-        let isOpen = await knock(url)
+        let isOpen = await check(url)
         found.withLock { $0[url] = (isOpen, now) }
         return isOpen
     }
@@ -32,22 +34,23 @@ final class Knocks: Sendable {
         found.withLock { found in found = found.filter { !isGone($0.key) } }
     }
 
-    private func knock(_ url: String) async -> Bool {
+    private func check(_ url: String) async -> Bool {
         guard let endpoint = try? EtcdEndpoint(url) else { return false }
         let loop = group.next()
+        let host = knownAddress(endpoint.host) ?? endpoint.host
         do {
             let channel = try await ClientBootstrap(group: loop)
-                .connectTimeout(Knocks.timeout)
-                .connect(resolving: endpoint.host, port: endpoint.port, on: loop).get()
-            // It is open whatever becomes of the end.
+                .connectTimeout(PortChecks.timeout)
+                .connect(resolving: host, port: endpoint.port, on: loop).get()
+            // The path works even if closing fails.
             try? await channel.close().get()
             return true
         } catch let error as NIOConnectionError {
-            // A name may have several addresses: all have to say so.
+            // A name may have several addresses, and all must refuse.
             return !error.connectionErrors.isEmpty
-                && error.connectionErrors.allSatisfy { Knocks.isRefusal($0.error) }
+                && error.connectionErrors.allSatisfy { PortChecks.isRefusal($0.error) }
         } catch {
-            return Knocks.isRefusal(error)
+            return PortChecks.isRefusal(error)
         }
     }
 
