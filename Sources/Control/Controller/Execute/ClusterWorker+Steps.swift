@@ -141,6 +141,8 @@ extension ClusterWorker {
             if !isFirstStart { observer[member].restarts += 1 }
             unstartedSeed = nil
         case .restart(let member): observer[member].recordRestart()
+        // The new configuration gets its own time before the member is replaced.
+        case .reconfigure(let member, _): observer[member].resetTimers(at: clocks.monotonicNow())
         case .retireOld: unstartedSeed = knownRecord?.members.first?.name
         default: break
         }

@@ -103,13 +103,25 @@ package enum DirectoryState: Hashable, Sendable, Codable {
 
 /// Why a member's data is out of reach.
 package struct Absence: Hashable, Sendable, Codable {
+    /// The causes that change what the planner does.
+    package enum Cause: String, Hashable, Sendable, Codable {
+        /// Its Pod is refused, fits no node, or fails to start. Another template may help.
+        case podCannotRun
+        /// Its container was killed at its memory limit, as a replacement's would be.
+        case outOfMemory
+        /// The runtime could not look, so nothing that was known before is disproved.
+        case notObserved
+    }
+
     package var message: String
     /// It is expected to end by itself, as when a Pod starts.
     package var isTransient: Bool
     /// True if the member has a place, but its programs cannot be installed there.
     package var blamesConfiguration: Bool?
+    package var cause: Cause?
 
-    package init(_ message: String, isTransient: Bool) {
+    package init(_ message: String, isTransient: Bool, cause: Cause? = nil) {
+        self.cause = cause
         self.message = message
         self.isTransient = isTransient
     }

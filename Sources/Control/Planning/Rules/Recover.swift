@@ -18,6 +18,12 @@ extension ClusterView {
     /// Takes a recovery or restore through its phases. No other rule runs meanwhile.
     func recover(_ findings: inout Findings) -> [Proposal] {
         guard let recovery = record.recovery else { return [] }
+        // Lost data that cannot be observed for a moment has not returned.
+        if recovery.phase != .retiring,
+            let unseen = members.first(where: { $0.absence?.cause == .notObserved })
+        {
+            return [awaitReachable(unseen)]
+        }
         if let why = reasonToCancel(recovery) { return [.act(.cancelRecovery, because: why)] }
         switch recovery.phase {
         case .stopping: return selectSurvivor(recovery, &findings)
@@ -54,7 +60,10 @@ extension ClusterView {
         } else if spec.replicas == 0 {
             return "spec.replicas is 0"
         } else if !hasLostQuorum {
-            return "a majority of the voters have their data again"
+            let unknown = members.filter { $0.health == .unreachable }
+            return unknown.isEmpty
+                ? "a majority of the voters have their data again"
+                : "the data of \(unknown.names) is not known to be lost"
         }
         // A user has started an old member since the stop: its writes would be in no copy.
         return recovery.phase != .stopping && record.phase == .bootstrapped ? dataInUse : nil

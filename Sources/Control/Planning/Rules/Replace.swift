@@ -25,6 +25,7 @@ extension ClusterView {
             let why = "\(name) is running, but its data files were deleted"
             return Departure(.dataLost, why, at: now)
         }
+        if member.absence?.cause == .outOfMemory { return nil }
         // A planned member is left alone: its replacement would be no easier to place.
         if member.lifecycle != .planned, isUnreachable(member, for: spec.healing.replaceAfter) {
             let duration = seconds(since: member.observed.unservedSince)

@@ -5,7 +5,10 @@ extension ClusterView {
     /// halts (safety rule 15, classified exits). This precedes restarts, which would retry forever.
     func rollBack(_ findings: Findings) -> [Proposal] {
         guard record.rollout != nil else { return [] }
-        let rollbacks = members.filter { findings.blocked[$0.name] == nil }.compactMap(rollBack)
+        let candidates = members.filter { member in
+            findings.blocked[member.name] == nil || member.unreadableInNewPod != nil
+        }
+        let rollbacks = candidates.compactMap(rollBack)
         return rollbacks + (record.phase == .bootstrapped ? haltForFailedLearner() : [])
     }
 
@@ -79,6 +82,10 @@ extension ClusterView {
 
     /// A new image or Pod template can keep the member from being placed at all.
     private func failedStart(of member: MemberView) -> String? {
+        if let why = member.unreadableInNewPod {
+            guard hasNotServed(member, for: spec.healing.unhealthyAfter) else { return nil }
+            return "cannot read its volume with the new configuration: \(why)"
+        }
         guard let absence = member.absence else { return crashLoop(of: member) }
         guard !absence.isTransient, isUnreachable(member, for: spec.healing.unhealthyAfter) else {
             return nil
@@ -101,6 +108,15 @@ extension ClusterView {
 }
 
 extension MemberView {
+    /// Why its volume cannot be read after an update of its Pod, as when that has another user.
+    fileprivate var unreadableInNewPod: String? {
+        guard case .unknown(let why) = directory, observed.process == .none,
+            let new = record.next ?? record.launch, let old = record.lastGood ?? record.launch,
+            new.pod != old.pod
+        else { return nil }
+        return why
+    }
+
     /// Its last run ended for that reason, and it has not served since.
     fileprivate var hasRejectedConfiguration: Bool {
         switch observed.exits.last?.cause {

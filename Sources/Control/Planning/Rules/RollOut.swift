@@ -15,10 +15,10 @@ extension ClusterView {
         return endProbation(findings).map { [$0] } ?? updateNext()
     }
 
-    /// Fixes what only a new configuration can: a member that rejects its flags, or a full database
-    /// whose quota was raised. Neither can wait for a healthy cluster.
+    /// Fixes what only a new configuration can: a member that rejects its flags or cannot run in
+    /// its Pod, or a full database whose quota was raised. None can wait for a healthy cluster.
     func repairConfiguration(_ findings: Findings) -> [Proposal] {
-        let failing = members.filter(\.failsOnItsConfiguration)
+        let failing = members.filter { $0.failsOnItsConfiguration || failureInPod($0) != nil }
         if failing.isEmpty {
             let isFull = seen.alarms.contains { $0.kind == .noSpace }
             return isFull && raisesQuota ? rollOut(findings) : []
@@ -30,10 +30,30 @@ extension ClusterView {
             let hasData = member.record.hasLog || !member.directory.isBlank
             guard
                 let corrected = record.reconfiguredLaunch(of: member.record, keepsEngine: hasData),
-                corrected != member.record.launch, let cause = member.observed.exits.last?.cause
+                corrected != member.record.launch,
+                let cause = failureInPod(member) ?? member.observed.exits.last?.cause.description
             else { return nil }
             let why = "\(member.name) \(cause); the spec has changed since"
             return .act(.reconfigure(member: member.name, keepsEngine: hasData), because: why)
+        }
+    }
+
+    /// Why a member cannot run in a Pod that the spec no longer asks for. A bad template can pass
+    /// its probation, as a tight memory limit does, and then has no rollback.
+    private func failureInPod(_ member: MemberView) -> String? {
+        guard !member.isLeaving, member.update == .current, !member.isRunning,
+            let launch = member.record.launch, launch.pod ?? ClusterSpec.Pod() != spec.pod,
+            record.isOnKubernetes, member.record.launched,
+            hasNotServed(member, for: spec.healing.unhealthyAfter)
+        else { return nil }
+        switch member.directory {
+        case .unreachable(let absence):
+            let blamesPod = absence.cause == .podCannotRun || absence.cause == .outOfMemory
+            return blamesPod ? "is down: \(absence.message)" : nil
+        case .unknown(let why): return "cannot read its volume: \(why)"
+        case .intact where member.observed.exits.streak > 1:
+            return member.observed.exits.last?.cause.description
+        default: return nil
         }
     }
 

@@ -57,10 +57,11 @@ package struct ClusterView: Sendable {
 
     /// An unreachable member has not served for this long.
     func isUnreachable(_ member: MemberView, for duration: Duration) -> Bool {
-        guard member.health == .unreachable, let since = member.observed.unservedSince else {
-            return false
-        }
-        return elapsed(since: since) >= duration
+        member.health == .unreachable && hasNotServed(member, for: duration)
+    }
+
+    func hasNotServed(_ member: MemberView, for duration: Duration) -> Bool {
+        member.observed.unservedSince.map { elapsed(since: $0) >= duration } ?? false
     }
 
     /// A member that is marked for removal is off the member list, and its vote is not needed.
