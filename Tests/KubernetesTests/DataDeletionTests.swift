@@ -98,14 +98,14 @@ import Testing
         #expect(left == ["backups"])
     }
 
-    @Test func `a new operator finishes, after ten minutes of its own`() async throws {
+    /// While no operator ran, the cluster may have been applied and deleted again with Retain.
+    @Test func `a new operator keeps the data, and says so`() async throws {
         let first = try await begin()
         await run(first, for: 300)
-        let second = startOperator()
-        await run(second, for: 600)
+        await run(startOperator(), for: 720)
         #expect(left == Self.everything)
-        await run(second, for: 30)
-        #expect(left == ["backups"])
+        #expect(reasons.sorted() == ["DeletionHeld", "DeletionPending"])
+        #expect(server.all(.configMaps).first?.labels[Self.label] == nil)
     }
 
     @Test func `an API outage restarts the ten minutes, and a Pod extends them`() async throws {
@@ -145,8 +145,7 @@ import Testing
         if doubt != .unseen { deletion.noteDeletion(of: last) }
         await run(deletion, for: 720)
         #expect(left == Self.everything)
-        let isSilent = doubt == .unseen || doubt == .editedToRetain
-        let expected: [String] = isSilent ? [] : ["DeletionHeld"]
+        let expected: [String] = doubt == .editedToRetain ? [] : ["DeletionHeld"]
         #expect(reasons == expected)
     }
 

@@ -65,7 +65,7 @@ import Testing
         var pod: Object = ["spec": ["nodeName": "node1"]]
         pod["status", "initContainerStatuses"] = [initStatus]
         var evidence = MemberEvidence()
-        evidence.pod = pod
+        evidence.pod = PodView(pod)
         let state = evidence.volume(at: Timestamp(seconds: 0)).state
         guard case .unreachable(let found) = state else { return nil }
         return found

@@ -107,8 +107,12 @@ final class LifecycleServer: APIServer {
     }
 
     func makeRuntime(_ records: ConfigMapRecords) -> PodRuntime {
+        PodRuntime(context: makeContext(), records: records)
+    }
+
+    func makeContext() -> ClusterContext {
         let server = server
-        let context = ClusterContext(
+        return ClusterContext(
             name: ClusterName(name: "db"),
             api: server,
             owner: ["name": "db"],
@@ -121,7 +125,6 @@ final class LifecycleServer: APIServer {
             clocks: clocks,
             logger: logger
         )
-        return PodRuntime(context: context, records: records)
     }
 
     /// A bound PVC of 32Gi.

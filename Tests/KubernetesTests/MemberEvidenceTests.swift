@@ -14,8 +14,8 @@ import Testing
         var evidence = MemberEvidence()
         evidence.id = "a1"
         evidence.isLaunched = true
-        evidence.pod = pod
-        evidence.claim = claim
+        evidence.pod = pod.map { PodView($0) }
+        evidence.claim = claim.map { ClaimView($0) }
         return evidence
     }
 
@@ -53,7 +53,7 @@ import Testing
 
     @Test func `a member on a dead node is unreachable until a user declares it lost`() throws {
         var evidence = launched(pod: pod(["running": [:]]), claim: claim)
-        evidence.node = node(ready: false)
+        evidence.node = NodeView(node(ready: false))
         let found = try #require(absence(evidence))
         #expect(found.message.contains("add a1 to the annotation"))
         #expect(!found.isTransient)
@@ -66,15 +66,15 @@ import Testing
     @Test func `a deleted PVC is a loss only if the member is fenced`() {
         var evidence = launched()
         #expect(absence(evidence) != nil)
-        evidence.lastNode = node(ready: false)
+        evidence.lastNode = NodeView(node(ready: false))
         #expect(absence(evidence) != nil)
-        evidence.lastNode = node(ready: true)
+        evidence.lastNode = NodeView(node(ready: true))
         #expect(directory(evidence) == .gone)
-        evidence.pod = pod(["running": [:]])
+        evidence.pod = PodView(pod(["running": [:]]))
         #expect(absence(evidence) != nil)
         var shutDown = node(ready: false)
         shutDown["spec", "taints"] = [["key": "node.kubernetes.io/out-of-service"]]
-        evidence.lastNode = shutDown
+        evidence.lastNode = NodeView(shutDown)
         #expect(directory(evidence) == .gone)
         evidence.readError = "timeout"
         #expect(absence(evidence) != nil)
@@ -82,7 +82,7 @@ import Testing
 
     @Test func `a Ready node proves a member stopped only after a minute`() {
         var evidence = launched()
-        evidence.lastNode = node(ready: true)
+        evidence.lastNode = NodeView(node(ready: true))
         evidence.fencedFor = .seconds(59)
         #expect(process(evidence) == .unreachable)
         evidence.fencedFor = .seconds(60)
@@ -123,8 +123,41 @@ import Testing
         )
         #expect(absence(starting)?.isTransient == true)
         let failing = launched(pod: pod(["waiting": ["reason": "ErrImagePull"]]), claim: claim)
-        let expected = Absence("its container cannot start: ErrImagePull", isTransient: false)
+        let expected = Absence(
+            "its container cannot start: ErrImagePull",
+            isTransient: false,
+            cause: .podCannotRun
+        )
         #expect(absence(failing) == expected)
+    }
+
+    @Test(arguments: ["waiting", "running"])
+    func `an OOM kill names the memory limit, also after the container restarts`(state: String) {
+        var status: Object = ["name": "member", "state": .map([state: [:]])]
+        status["lastState", "terminated"] = ["reason": "OOMKilled", "exitCode": 137]
+        var killed = pod(.null)
+        killed["status", "containerStatuses"] = [["name": "sidecar"], status]
+        let found = absence(launched(pod: killed, claim: claim))
+        #expect(found?.cause == .outOfMemory)
+        #expect(found?.message.contains("spec.pod.resources") == true)
+    }
+
+    @Test func `a deleted node is named as such`() {
+        var evidence = launched()
+        evidence.deletedNode = "node1"
+        #expect(absence(evidence)?.message.contains("its last node node1 was deleted") == true)
+    }
+
+    @Test(arguments: [
+        "run the command as the owner, user 1001 (`sudo -u '#1001' ...`)",
+        "run the command as the owner (`sudo -u '#1001' ...`)",
+        "make it readable and writable for this user",
+    ])
+    func `advice about permissions names the Pod's user`(advice: String) {
+        var evidence = launched(pod: pod(["running": [:]]), claim: claim)
+        evidence.report = report(.unknown("cannot read x; \(advice)"), processID: nil)
+        let expected = "cannot read x; check runAsUser and fsGroup in spec.pod.securityContext"
+        #expect(directory(evidence) == .unknown(expected))
     }
 
     @Test func `an unschedulable Pod names its storage class`() throws {
@@ -157,7 +190,7 @@ import Testing
         let specs: [Object] = [[:], ["unschedulable": true], ["taints": [taint]]]
         var found: [String] = []
         for spec in specs {
-            evidence.node = ["metadata": ["name": "node1"], "spec": spec]
+            evidence.node = NodeView(["metadata": ["name": "node1"], "spec": spec])
             found.append(evidence.process(at: .zero).drainingNode ?? "none")
         }
         #expect(found == ["none", "node1", "node1"])

@@ -120,6 +120,19 @@ import Testing
         #expect(fleet.acquirePermit(for: fewer, of: ClusterName(name: "d")) == nil)
     }
 
+    @Test func `clusters that share no machine never wait for each other`() {
+        let fleet = Controller.Fleet(sharesMachine: false)
+        let removal = Departure(.dataLost, "", at: Timestamp(seconds: 0))
+        for name in ["a", "b", "c"] {
+            #expect(observe(fleet, name, replacing: true).replacing == 0)
+            let cluster = ClusterName(name: name)
+            for step in [Step.markForRemoval(member: "x", removal), .defragment(member: "x")] {
+                #expect(fleet.acquirePermit(for: step, of: cluster) == nil)
+            }
+            #expect(fleet.begin(.drilling, of: cluster, at: .zero))
+        }
+    }
+
     @Test func `rule 16: databases are written anew in two clusters at a time`() {
         let fleet = Controller.Fleet()
         let names = ["a", "b", "c"].map { ClusterName(name: $0) }

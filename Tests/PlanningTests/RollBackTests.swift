@@ -43,6 +43,9 @@ import Testing
         #expect(cluster.seen.serving.count == 3)
         let halted = plan(cluster.seen)
         #expect(halted.phase == .running && halted.steps.isEmpty)
+        #expect(halted.blockedBy == .rolloutHalted)
+        let report = status(of: cluster.seen, plan: halted, failure: nil, previous: nil)
+        #expect(report.condition(.stalled)?.reason == "RolloutHalted")
         let note = halted.notes.first { $0.reason == .rolloutHalted }
         #expect(note?.message.contains("flag provided but not defined") == true)
 

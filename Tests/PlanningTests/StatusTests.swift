@@ -14,6 +14,13 @@ import Testing
         }
     }
 
+    @Test func `messages name the generation that the API server gave the spec`() {
+        var target = Orders.healthy().known.accepted
+        target.metadata.generation = 7
+        target.metadata.shownGeneration = 2
+        #expect(Step.beginRollout(target).description == "roll out generation 2")
+    }
+
     @Test func `a healthy cluster is ready, available and not degraded`() {
         let seen = Orders.healthy()
         let status = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
@@ -21,7 +28,9 @@ import Testing
         #expect(status.condition(.ready)?.status == .true)
         #expect(status.condition(.available)?.status == .true)
         #expect(status.condition(.degraded)?.status == .false)
-        #expect(status.condition(.progressing)?.status == .false)
+        for kind in [Condition.Kind.progressing, .reconciling, .stalled] {
+            #expect(status.condition(kind)?.status == .false)
+        }
         #expect(status.leader == "orders-0")
         #expect(status.members.map(\.role) == [.leader, .follower, .follower])
         #expect(status.readyReplicas == 3)

@@ -20,6 +20,74 @@ import Testing
         #expect(late.steps.map(\.kind) == ["MarkForRemoval"])
     }
 
+    @Test func `a member that is killed for memory is reported, and never replaced`() {
+        let seen = Orders.healthy().unreachable(2, for: .seconds(900), cause: .outOfMemory)
+        let plan = plan(seen.verified)
+        #expect(plan.steps.isEmpty)
+        #expect(plan.notes.map(\.reason) == [.outOfMemory])
+    }
+
+    @Test func `a member whose name does not resolve is neither restarted nor replaced`() {
+        let seen = Orders.healthy().hanging(2, for: .seconds(900), restarted: true)
+        let plan = plan(seen.with(2) { $0.isNameResolved = false }.verified)
+        #expect(plan.steps.isEmpty && plan.blockedBy == .nameUnresolved)
+    }
+
+    @Test func `a recovery outlasts an API outage, but not a withdrawn loss`() {
+        func next(_ cause: Absence.Cause?) -> Plan {
+            var seen = Orders.healthy().ended(0).lost(1).unreachable(2, for: .zero, cause: cause)
+                .with { $0.recovery = Recovery(why: "a majority is lost", at: Orders.now.wall) }
+            seen.memberList = nil
+            return plan(seen)
+        }
+        #expect(next(.notObserved).steps.isEmpty)
+        #expect(next(nil).steps == [.cancelRecovery])
+        #expect(next(nil).reason == "the data of orders-2 is not known to be lost")
+    }
+
+    @Test(arguments: [true, false])
+    func `a restore stops no member before its seed has a place`(isTransient: Bool) {
+        var restore = ClusterSpec.Restore()
+        (restore.id, restore.backup) = ("back", "latest")
+        var seen = Orders.healthy().verified
+        seen.spec.restore = restore
+        seen.prepared = PreparedRestore(restore, tried: Orders.now.wall)
+        seen.prepared?.snapshot = "restore/snapshot-1.db"
+        #expect(plan(seen).steps.map(\.kind) == ["BeginRestore"])
+        seen.seedAbsence = Absence("orders-3: exceeded quota", isTransient: isTransient)
+        #expect(plan(seen).steps.isEmpty)
+        let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(report.condition(.ready)?.message.contains("exceeded quota") == true)
+        #expect(report.condition(.stalled)?.status == (isTransient ? .false : .true))
+        #expect(report.condition(.reconciling)?.status == (isTransient ? .true : .false))
+    }
+
+    @Test func `an update is rolled back if the new Pod cannot read the volume`() {
+        var cluster = DryRun()
+        cluster.edit { $0.pod.labels = ["user": "other"] }
+        while cluster.record.members[2].next == nil { _ = cluster.turn() }
+        func next(after duration: Duration) -> [String] {
+            let seen = cluster.seen.ended(2).with(2) { member in
+                member.directory = .unknown("permission denied")
+                member.unservedSince = cluster.seen.now.monotonic - duration
+            }
+            return plan(seen).steps.map(\.kind)
+        }
+        #expect(next(after: .seconds(29)).isEmpty)
+        #expect(next(after: .seconds(30)) == ["RollBack"])
+    }
+
+    @Test(arguments: [Absence.Cause.outOfMemory, .podCannotRun, nil])
+    func `an edit reaches a member that its Pod keeps down`(cause: Absence.Cause?) {
+        var cluster = DryRun()
+        cluster.edit { $0.pod.labels = ["fixed": "true"] }
+        while cluster.record.rollout == nil { _ = cluster.turn() }
+        let seen = cluster.seen.unreachable(2, for: .seconds(60), cause: cause)
+        let expected: [Step] =
+            cause == nil ? [] : [.reconfigure(member: "orders-2", keepsEngine: true)]
+        #expect(plan(seen).steps == expected)
+    }
+
     @Test func `a removed member leaves without being stopped`() {
         var seen = Orders.healthy().unreachable(2, for: .seconds(400)).with { record in
             record.update("orders-2") {
@@ -114,12 +182,13 @@ extension Observation {
     fileprivate func unreachable(
         _ index: Int,
         for duration: Duration,
-        isTransient: Bool = false
+        isTransient: Bool = false,
+        cause: Absence.Cause? = nil
     ) -> Observation {
         with(index) { member in
             member.process = .unreachable
             member.directory = .unreachable(
-                Absence("its node is not ready", isTransient: isTransient)
+                Absence("its node is not ready", isTransient: isTransient, cause: cause)
             )
             member.probe = Probe(.unreachable)
             member.servingSince = nil

@@ -76,7 +76,9 @@ extension EtcdMembers {
     /// A client with the operator's certificate and this account. The caller closes it.
     private func temporaryClient(of url: String, as account: Account?) -> EtcdClient {
         let user = account.map { EtcdUser($0) }
-        return ClusterAccess(user: { user }, tls: access.tls).client(of: url, group: group)
+        var own = access
+        own.user = { user }
+        return own.client(of: url, group: group)
     }
 }
 

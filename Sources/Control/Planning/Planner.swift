@@ -100,7 +100,8 @@ package struct Planner {
             return findings.refuse(.recordUnusable, why).plan
         }
         if case .read(let record) = seen.record, let flaw = record.flaw {
-            return findings.refuse(.recordUnusable, "cluster.json is inconsistent: \(flaw)").plan
+            let why = "the cluster record is inconsistent: \(flaw)"
+            return findings.refuse(.recordUnusable, why).plan
         }
         guard let why = seen.processesUnknown else { return nil }
         findings.note(.degraded, .processesUnknown, why)

@@ -15,8 +15,9 @@ extension MetadataKey {
 /// Deletes the unowned objects of an EtcdCluster that was deleted with `deletionPolicy: Delete`
 /// (safety rule 10, no implicit deletion).
 ///
-/// Only a deletion that the operator saw counts. A record without an EtcdCluster proves nothing:
-/// the policy may have been edited while no operator ran, or a namespace may be half restored.
+/// Only a deletion that this process saw counts. A record without an EtcdCluster proves nothing:
+/// while no operator ran, the cluster may have been applied and deleted again with another policy,
+/// or a namespace may be half restored.
 package final class DataDeletion: Sendable {
     private struct Deleted {
         /// The EtcdCluster as it was last cached.
@@ -32,7 +33,7 @@ package final class DataDeletion: Sendable {
     }
 
     private struct State {
-        /// The namespaces that are yet to be searched for labeled records; nil stands for all.
+        /// The namespaces that are yet to be searched for unwatched deletions; nil stands for all.
         var unlisted: [String?]
         var deleted: [ClusterName: Deleted] = [:]
         var labeled: Set<ClusterName> = []
@@ -86,7 +87,7 @@ package final class DataDeletion: Sendable {
         state.withLock { $0.advancedAt = now }
         for namespace in known.unlisted {
             do throws(APIError) {
-                try await findLabeledRecords(in: namespace)
+                try await holdUnwatchedDeletions(in: namespace)
             } catch {
                 logger.warning("cannot find pending deletions", metadata: ["error": "\(error)"])
             }
@@ -108,14 +109,19 @@ package final class DataDeletion: Sendable {
         }
     }
 
-    private func findLabeledRecords(in namespace: String?) async throws(APIError) {
-        let key = MetadataKey.deleteData
-        let found = try await api.list(.configMaps, namespace: namespace, labelSelector: key)
-        let names: [ClusterName] = found.compactMap { $0.storedRecord?.cluster }
-        state.withLock { state in
-            state.labeled.formUnion(names)
-            state.unlisted.removeAll { $0 == namespace }
+    /// Keeps, and reports, the data of clusters that were deleted before this process started.
+    private func holdUnwatchedDeletions(in namespace: String?) async throws(APIError) {
+        let key = MetadataKey.uid
+        for stored in try await api.list(.configMaps, namespace: namespace, labelSelector: key) {
+            guard let record = stored.storedRecord, record.accepted.spec.deletionPolicy == .delete,
+                try await !exists(record.cluster)
+            else { continue }
+            let name = record.cluster
+            if state.withLock({ $0.deleted[name] != nil || $0.labeled.contains(name) }) { continue }
+            let why = "this operator started after the EtcdCluster was deleted"
+            try await hold(stored, of: .named(name.name, in: name.namespace), because: why)
         }
+        state.withLock { $0.unlisted.removeAll { $0 == namespace } }
     }
 
     // MARK: - Labeling
@@ -136,14 +142,9 @@ package final class DataDeletion: Sendable {
         }
         let definition = try await readDefinition()
         if definition != nil, try await exists(resource.clusterName) { return }
-        let events = StatusPublisher(resource: resource, api: api, clocks: clocks, logger: logger)
         let subject = "the data of \(resource.clusterName)"
         if let why = reasonToKeep(deleted, stored.storedRecord, definition) {
-            try await setLabel(nil, on: stored)
-            let selector = "\(MetadataKey.cluster)=\(resource.name)"
-            let command = "kubectl delete pvc,configmap,secret -n \(resource.namespace)"
-            let message = "not deleting \(subject): \(why); to delete it, run `\(command) -l "
-            return await events.warn(.deletionHeld, message + selector + "`")
+            return try await hold(stored, of: resource, because: why)
         }
         // Before the write, whose response may be lost.
         state.withLock { _ = $0.labeled.insert(resource.clusterName) }
@@ -151,7 +152,24 @@ package final class DataDeletion: Sendable {
         let message =
             "\(subject) will be deleted in 10 minutes; to keep it, apply the EtcdCluster again or "
             + "remove the label \(MetadataKey.deleteData) from ConfigMap \(stored.name)"
-        await events.warn(.deletionPending, message)
+        await events(of: resource).warn(.deletionPending, message)
+    }
+
+    private func hold(_ stored: Object, of resource: Object, because why: String)
+        async throws(APIError)
+    {
+        try await setLabel(nil, on: stored)
+        let command =
+            "kubectl delete pvc,configmap,secret -n \(resource.namespace) -l "
+            + "\(MetadataKey.cluster)=\(resource.name)"
+        let message =
+            "not deleting the data of \(resource.clusterName): \(why); if it is not needed, run "
+            + "`\(command)`"
+        await events(of: resource).warn(.deletionHeld, message)
+    }
+
+    private func events(of resource: Object) -> StatusPublisher {
+        StatusPublisher(resource: resource, api: api, clocks: clocks, logger: logger)
     }
 
     private func reasonToKeep(
@@ -211,14 +229,25 @@ package final class DataDeletion: Sendable {
         forget(name)
     }
 
-    /// The record goes last, so that another operator can finish.
+    /// The record goes last, so that an interrupted deletion is noticed.
     private func deleteObjects(
         of record: ClusterRecord,
         storedIn stored: Object
     ) async throws(APIError) {
-        // A user may have copied the labels to another PVC, such as the backup store's.
-        for claim in try await list(.claims, of: record) where claim.name.contains(record.uid) {
-            try await delete(.claims, claim)
+        let claims = try await list(.claims, of: record).map { ClaimView($0) }
+        let applier = ObjectApplier(
+            api: api,
+            namespace: record.namespace,
+            events: events(of: .named(record.name, in: record.namespace)),
+            journal: nil,
+            clocks: clocks,
+            logger: logger
+        )
+        let objects = ObjectState(record, at: clocks.wallNow())
+        do throws(OperatorError) {
+            try await applier.pursue(.deleteData(claims), in: objects).check()
+        } catch {
+            throw APIError(status: 0, message: error.description)
         }
         for kind in ClusterSecret.allCases {
             let name = kind.name(in: record.cluster)

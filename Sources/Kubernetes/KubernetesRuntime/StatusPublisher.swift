@@ -135,10 +135,18 @@ final class StatusPublisher: Sendable {
     // MARK: - Events
 
     func warn(_ reason: Reason, _ message: String) async {
+        await publish(.warning, reason, message)
+    }
+
+    func inform(_ reason: Reason, _ message: String) async {
+        await publish(.normal, reason, message)
+    }
+
+    private func publish(_ type: Event.Kind, _ reason: Reason, _ message: String) async {
         let event = Event(
             time: clocks.wallNow(),
             cluster: resource.clusterName,
-            type: .warning,
+            type: type,
             reason: reason.rawValue,
             message: message
         )

@@ -175,9 +175,11 @@ final class Supervisor: Sendable {
     /// Ignores heartbeats.
     private func nodeChanged(_ old: Object?, _ new: Object?) {
         guard let old, let new else { return }
-        if old["spec"] == new["spec"], old.isNodeReady == new.isNodeReady { return }
+        if NodeView(old) == NodeView(new) { return }
         for scope in scopes {
-            for pod in scope.pods.objects where pod.podNodeName == new.name { memberChanged(pod) }
+            for pod in scope.pods.objects where PodView(pod).nodeName == new.name {
+                memberChanged(pod)
+            }
         }
     }
 

@@ -86,6 +86,7 @@ final class ClusterObserver {
         seen.backups = await backups?.observe(seen.spec.backup)
         seen.backupsAbsence = await backups?.absence()
         seen.prepared = await backups?.preparedRestore()
+        seen.seedAbsence = await volumes.seedAbsence(of: record)
 
         if memberHistories.isEmpty {
             for member in lastStatus?.members ?? [] { self[member.name].restarts = member.restarts }

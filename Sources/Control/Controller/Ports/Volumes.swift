@@ -19,6 +19,9 @@ package protocol VolumeReader: Sendable {
     /// Trash that has been kept long enough, oldest first. It may still be needed.
     func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash]
 
+    /// Why the restore that is due cannot place its first member; nil if nothing stands in the way.
+    func seedAbsence(of record: ClusterRecord) async -> Absence?
+
     /// What exists of a cluster that has no record.
     func leftovers() async -> Leftovers
 
@@ -32,6 +35,9 @@ package protocol VolumeReader: Sendable {
 extension VolumeReader {
     /// By default, trash is kept until space is short.
     package func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] { [] }
+
+    /// By default, the seed takes the place of an old member.
+    package func seedAbsence(of record: ClusterRecord) async -> Absence? { nil }
 }
 
 package struct VolumeObservation: Hashable, Sendable, Codable {
@@ -60,7 +66,8 @@ package struct Leftovers: Hashable, Sendable {
 /// Keeps the members' data. No method moves, writes or deletes data that a process uses (safety
 /// rule 12, proven stopped), and each can be repeated after a crash.
 package protocol Volumes: VolumeReader {
-    /// Upkeep of the runtime's own files, before each observation. It never touches members' data.
+    /// Upkeep of what the runtime keeps around the members, such as files or Pods, before each
+    /// observation. It stops no serving voter, and deletes no member's data.
     func maintain(_ record: ClusterRecord) async
 
     /// Where the cluster's data is, for messages.

@@ -34,4 +34,14 @@ package struct JournalEntry: Hashable, Sendable, Codable {
         self.after = after
         self.result = result
     }
+
+    /// A change that the runtime made to one of its own objects.
+    package init(time: Timestamp, change: String, kind: String, target: String, reason: String) {
+        self.time = time
+        step = change
+        self.kind = kind
+        self.target = target
+        self.reason = reason
+        result = "done"
+    }
 }

@@ -70,6 +70,9 @@ package struct Observation: Hashable, Sendable {
     package var fetching: String?
     /// The result of the last fetch for a restore, if any.
     package var prepared: PreparedRestore?
+    /// Why the first member of a restored cluster has no place to run yet; nil if it has one, or
+    /// needs none.
+    package var seedAbsence: Absence?
     /// Members ignore that their data has authentication enabled; nil if unknown.
     package var isAuthenticationIgnored: Bool?
     /// Nil if the cluster shows no sign of authentication or TLS.

@@ -357,7 +357,7 @@ extension ClusterRecord {
 
     package var slots: [Slot] { members.map(\.slot) }
 
-    /// Its members run in Pods.
+    /// Only for the wording of advice.
     var isOnKubernetes: Bool { members.contains { $0.slot.domain != nil } }
 
     /// The free slots, least recently used first: a lagging member may still associate an address

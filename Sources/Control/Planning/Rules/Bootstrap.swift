@@ -6,7 +6,7 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
     findings.noteRejection(seen)
     if seen.spec.paused { return .paused }
     if let rebuilt = seen.rebuilt {
-        let why = "cluster.json is missing, and the member directories agree on its contents"
+        let why = "the cluster record is missing, and the members' copies agree on its contents"
         return Proposal.act(.rebuildRecord(rebuilt), because: why).plan
     }
     guard seen.leftovers.isEmpty else {

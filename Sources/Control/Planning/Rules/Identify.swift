@@ -60,7 +60,8 @@ extension ClusterView {
             if absence.isTransient {
                 findings.note(.underway, .memberPending, message, member: name)
             } else {
-                let reason: Reason = absence.cause == .outOfMemory ? .outOfMemory : .memberUnreachable
+                let reason: Reason =
+                    absence.cause == .outOfMemory ? .outOfMemory : .memberUnreachable
                 findings.note(.degraded, reason, message, member: name)
             }
         case .intact, .empty, .damaged, .gone, .aside: return

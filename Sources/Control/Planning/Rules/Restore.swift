@@ -13,7 +13,28 @@ extension ClusterView {
             findings.note(.unmet, .restoreFailed, "cannot start restore \(wanted.id): \(why)")
             return []
         }
-        return beginRestore(wanted, &findings)
+        let begin = beginRestore(wanted, &findings)
+        guard !begin.isEmpty, let delay = delayOfRestore else { return begin }
+        if delay.isTransient {
+            let message = "restore \(wanted.id) is waiting for \(delay.message)"
+            findings.note(.underway, .restorePreparing, message)
+            findings.waitIfIdle(
+                .wait(for: "a Pod", because: message, .running, recheckAfter: .milliseconds(300))
+            )
+        } else {
+            let message = "cannot start restore \(wanted.id) without \(delay.message)"
+            findings.note(.unmet, .restoreFailed, message)
+        }
+        return []
+    }
+
+    /// No member is stopped before all can be reached, and the new cluster's first member too.
+    private var delayOfRestore: Absence? {
+        for member in members {
+            guard let absence = member.absence else { continue }
+            return Absence("\(member.name): \(absence.message)", isTransient: absence.isTransient)
+        }
+        return seen.seedAbsence
     }
 
     /// Proposes nothing while the snapshot is missing; the notes say why.
@@ -41,10 +62,14 @@ extension ClusterView {
             return []
         }
         let source = prepared.source
+        let hasRunBefore = prepared.past?.restores.contains(wanted.id) == true
         let why =
             switch origin {
             case .earlierCluster: "the cluster has no local state, and \(source) is available"
             case .dataLoss: "the data of all members is lost, and \(source) is available"
+            case .requested where record.phase == .planned && hasRunBefore:
+                "an earlier cluster with this name has already run restore \(wanted.id), and "
+                    + "\(source) has its latest data"
             case .requested: "spec.restore (id \(wanted.id)) requests \(source)"
             }
         return [.act(.beginRestore(prepared), because: why)]
@@ -66,7 +91,8 @@ extension ClusterView {
         members.lazy.compactMap { member in
             switch member.directory {
             case .unknown(let why), .foreign(let why): "\(member.name): \(why)"
-            case .unreachable(let absence): "\(member.name): \(absence.message)"
+            case .unreachable(let absence):
+                absence.isTransient && isMeantToRun ? nil : "\(member.name): \(absence.message)"
             case .intact, .empty, .damaged, .gone, .misplaced, .aside: nil
             }
         }.first

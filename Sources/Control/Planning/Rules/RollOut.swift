@@ -43,7 +43,7 @@ extension ClusterView {
     private func failureInPod(_ member: MemberView) -> String? {
         guard !member.isLeaving, member.update == .current, !member.isRunning,
             let launch = member.record.launch, launch.pod ?? ClusterSpec.Pod() != spec.pod,
-            record.isOnKubernetes, member.record.launched,
+            member.record.launched,
             hasNotServed(member, for: spec.healing.unhealthyAfter)
         else { return nil }
         switch member.directory {

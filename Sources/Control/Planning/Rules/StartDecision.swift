@@ -52,7 +52,7 @@ enum StartDecision: Hashable {
     private static func withoutData(_ member: MemberView, in record: ClusterRecord) -> Self {
         switch record.phase {
         case .planned:
-            return refusal(member, "cannot start before the bootstrap is recorded in cluster.json")
+            return refusal(member, "cannot start before the bootstrap is recorded")
         case .started:
             if !member.record.launched { return .start(.new) }
             if member.failedFirstStart { return .withdraw }

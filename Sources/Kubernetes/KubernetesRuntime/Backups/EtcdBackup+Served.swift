@@ -19,7 +19,7 @@ extension EtcdBackup {
             metadata: Metadata(name: object.name, namespace: object.namespace, uid: object.uid)
         )
         spec.cluster = object["spec", "cluster"].stringValue ?? ""
-        if object.statusPhase == Status.Phase.taken.rawValue { status = Status(.taken) }
+        if object.backupPhase == Status.Phase.taken.rawValue { status = Status(.taken) }
     }
 
     /// Sorted by name.
@@ -50,7 +50,7 @@ func reportUnmatched(
     api: any APIServer,
     logger: Logger
 ) async {
-    for object in backups.objects where object.statusPhase.isEmpty {
+    for object in backups.objects where object.backupPhase.isEmpty {
         var request = EtcdBackup(served: object)
         let cluster = clusters.object(namespace: object.namespace, name: request.spec.cluster)
         guard cluster == nil else { continue }
@@ -63,4 +63,8 @@ func reportUnmatched(
             return
         }
     }
+}
+
+extension Object {
+    fileprivate var backupPhase: String { self["status", "phase"].stringValue ?? "" }
 }

@@ -2,7 +2,6 @@ import AgentProtocol
 import ClusterAPI
 package import Controller
 package import Planning
-import Synchronization
 
 /// A restore: the fetched snapshot goes from the work Pod to the seed, and the survivor's snapshot
 /// goes to the work Pod as the safety backup.
@@ -25,13 +24,13 @@ extension PodRuntime {
             switch source {
             case .member(let name):
                 result = try await send(.readSnapshot(path: path, offset: offset), to: name)
-            case .work: result = try await sendWork(.readSnapshot(path: path, offset: offset))
+            case .work: result = try await work.send(.readSnapshot(path: path, offset: offset))
             }
             let chunk = try result.required(\.chunk)
             switch target {
             case .member(let name):
                 try await send(.writeSnapshot(chunk: chunk, offset: offset), to: name)
-            case .work: try await sendWork(.writeSnapshot(chunk: chunk, offset: offset))
+            case .work: try await work.send(.writeSnapshot(chunk: chunk, offset: offset))
             }
             if let digest = result.sha256 { return digest }
             guard chunk.count > 0 else {
@@ -61,7 +60,7 @@ extension PodRuntime {
     }
 
     private func fetchedPath(of restore: PreparedRestore) -> String? {
-        let known = work.withLock { $0 }
+        let known = work.state
         guard known.isReachable, let found = known.report?.prepared, found.failure == nil,
             found.id == restore.id, found.backup == restore.backup,
             found.revision == restore.revision, found.hasHash == restore.hasHash
@@ -81,7 +80,7 @@ extension PodRuntime {
         if let declared = record.accepted.spec.restore, declared.id == restore.id {
             wanted = declared
         }
-        try await runJob(.fetch(wanted), observing: record)
+        try await work.run(.fetch(wanted)) { await inspectWork(record) }
         if let path = fetchedPath(of: restore) { return path }
         throw OperatorError(
             .store,
@@ -97,12 +96,12 @@ extension PodRuntime {
             let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor,
             let next = record.clusterBeingBuilt
         else { return }
-        if entry(of: survivor).volume.state == .gone {
+        if agents[survivor].volume.state == .gone {
             let message = "restore \(restore.id) has no safety backup: \(survivor) lost its data"
             return await records.publisher.warn(.salvageSkipped, message)
         }
         let digest = try await copySnapshot(salvaged.snapshot, from: .member(survivor), to: .work)
-        try await sendWork(.keepSafetyBackup(record: next, sha256: digest))
+        try await work.send(.keepSafetyBackup(record: next, sha256: digest))
     }
 
     /// `seed` has done this.
@@ -111,10 +110,10 @@ extension PodRuntime {
     package func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError) {
         guard restore != nil else { return }
         do throws(OperatorError) {
-            try await sendWork(.clearFetchedSnapshot)
+            try await work.send(.clearFetchedSnapshot)
         } catch {
             // Clients are waiting, and the planner drops an unused snapshot later.
-            warn("cannot delete the fetched snapshot", error)
+            context.warn("cannot delete the fetched snapshot", error)
         }
     }
 }

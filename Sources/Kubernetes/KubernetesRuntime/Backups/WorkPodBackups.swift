@@ -2,7 +2,6 @@ import AgentProtocol
 package import ClusterAPI
 package import Controller
 package import Planning
-import Synchronization
 
 /// Runs backup jobs in the work Pod, and reads their results from its last report.
 package struct WorkPodBackups: BackupWork, BackupReader {
@@ -12,24 +11,24 @@ package struct WorkPodBackups: BackupWork, BackupReader {
         self.runtime = runtime
     }
 
-    private var state: WorkState { runtime.work.withLock { $0 } }
+    private var state: WorkState { runtime.work.state }
 
     // MARK: - Jobs
 
     package func run(_ job: BackgroundJob) async throws(OperatorError) {
-        try await runtime.runJob(job)
+        try await runtime.work.run(job)
     }
 
     package func cancelFetch() async {
         do throws(OperatorError) {
-            try await runtime.sendWork(.cancelFetch)
+            try await runtime.work.send(.cancelFetch)
         } catch {
-            runtime.warn("cannot cancel the fetch of a snapshot", error)
+            runtime.context.warn("cannot cancel the fetch of a snapshot", error)
         }
     }
 
     package func dropFetchedSnapshot() async throws(OperatorError) {
-        try await runtime.sendWork(.dropFetchedSnapshot)
+        try await runtime.work.send(.dropFetchedSnapshot)
     }
 
     // MARK: - Results

@@ -1,7 +1,6 @@
 package import AgentProtocol
 package import ClusterAPI
 package import Controller
-package import KubernetesAPI
 import Planning
 
 /// What Kubernetes and the agent say about one member, and the state that follows from it.
@@ -10,16 +9,18 @@ import Planning
 /// says so (safety rule 5, proven loss).
 package struct MemberEvidence: Sendable {
     /// Nil only if an uncached read found none. The same holds for `claim`.
-    package var pod: Object?
-    package var claim: Object?
+    package var pod: PodView?
+    package var claim: ClaimView?
     /// The Pod's node.
-    package var node: Object?
+    package var node: NodeView?
     /// The node on which the member was last started. Read only if its PVC is absent or lost.
-    package var lastNode: Object?
+    package var lastNode: NodeView?
+    /// The name of that node, if its Node object no longer exists.
+    package var deletedNode: String?
     /// Why the objects could not be read, or are not this cluster's.
     package var readError: String?
-    /// Why the Pod or the PVC could not be created.
-    package var createError: String?
+    /// Why the Pod or the PVC could not be created or deleted.
+    package var upkeepFailure: String?
 
     package var report: AgentReport?
     package var agentError: String?
@@ -35,8 +36,8 @@ package struct MemberEvidence: Sendable {
     /// The cluster is meant to have no Pods.
     package var isHibernating = false
     package var isPaused = false
-    /// Its Pod has ended like the one before, and is recreated after a delay.
-    package var isBackingOff = false
+
+    static let memoryRemedy = "raise spec.pod.resources.limits.memory"
 
     /// How long a delay is normal, such as the scheduler's wait for a terminating Pod.
     private static let shortDelay = Duration.seconds(15)
@@ -52,8 +53,8 @@ package struct MemberEvidence: Sendable {
         if let report {
             var process = report.process(at: now)
             process.isNameResolved = report.isNameResolved
-            if let node, node.isNodeDraining { process.drainingNode = node.name }
-            process.receivesClients = pod?.condition("Ready")["status"].stringValue == "True"
+            if let node, node.isDraining { process.drainingNode = node.name }
+            process.receivesClients = pod?.isReady == true
             return process
         }
         let isStopped = isProvenStopped || (isHibernating && pod == nil && readError == nil)
@@ -66,7 +67,9 @@ package struct MemberEvidence: Sendable {
         }
         var volume = report.volume
         let isRunning = report.processID != nil
-        if case .unreachable(let blank) = volume.state {
+        if case .unknown(let why) = volume.state {
+            volume.state = .unknown(podAdvice(why))
+        } else if case .unreachable(let blank) = volume.state {
             // A running member was started on this very mount, so its volume has been wiped.
             let isGone = isRunning || isDeclaredLost
             volume.state = isGone ? .gone : .unreachable(possiblyLost(blank.message))
@@ -82,37 +85,51 @@ package struct MemberEvidence: Sendable {
         guard report == nil, readError == nil, isLaunched else { return false }
         if isDeclaredLost { return true }
         guard hasNoVolume, let lastNode else { return false }
-        return lastNode.isNodeOutOfService || (pod == nil && lastNode.isNodeReady)
+        return lastNode.isOutOfService || (pod == nil && lastNode.isReady)
     }
 
     /// A force-deleted Pod goes on running on a node that has just been cut off. That is harmless
     /// for a replacement, but a recovery must wait until the node would have turned NotReady.
     private var isProvenStopped: Bool {
         guard isFenced else { return false }
-        if isDeclaredLost || lastNode?.isNodeOutOfService == true { return true }
+        if isDeclaredLost || lastNode?.isOutOfService == true { return true }
         return fencedFor >= Self.nodeGracePeriod
     }
 
-    var hasNoVolume: Bool { claim?.isClaimLost ?? true }
+    var hasNoVolume: Bool { claim?.isLost ?? true }
 
     /// Only the Pod keeps the volume in existence.
-    var isClaimGoing: Bool { hasNoVolume || claim?.isTerminating == true }
+    private var isClaimGoing: Bool { claim?.isGoing ?? true }
+
+    /// Its agent reports that no member process runs.
+    var isIdle: Bool { report != nil && report?.processID == nil }
+
+    /// Its agent runs, but could not start it.
+    var isAgentUnusable: Bool {
+        if isIdle, case .unknown? = report?.volume.state { return true }
+        return report == nil && readError == nil && silentFor >= Self.shortDelay
+            && node?.isReady != false
+    }
 
     // MARK: - Why a member is unreachable
 
     private func absence(at now: Timestamp) -> Absence {
-        if let readError { return Absence(readError, isTransient: false) }
+        if let readError { return Absence(readError, isTransient: false, cause: .notObserved) }
         if let pod, pod.isTerminating {
             if let down = nodeAbsence { return down }
-            // The timestamp is the end of the grace period.
-            let isLate = age(of: pod, "deletionTimestamp", at: now) > Self.shortDelay
+            let isLate = now.since(pod.deletionTime ?? now) > Self.shortDelay
             return Absence("its Pod is terminating", isTransient: !isLate)
         }
         if isLaunched, hasNoVolume {
-            let cause = pod == nil ? "its last node is not ready" : "its Pod still exists"
+            let node = deletedNode.map { "\($0) was deleted" } ?? "is not ready"
+            let cause = pod == nil ? "its last node \(node)" : "its Pod still exists"
             return possiblyLost("its PVC is deleted or lost, but it may be running: \(cause)")
         }
-        if let createError { return Absence(createError, isTransient: false) }
+        if let upkeepFailure {
+            // A Pod that still runs may have a running member.
+            let cause: Absence.Cause? = pod?.container.isRunning == true ? nil : .podCannotRun
+            return Absence(upkeepFailure, isTransient: false, cause: cause)
+        }
         if let pod { return absence(of: pod, at: now) }
         if isHibernating { return Absence("it is stopped and has no Pod", isTransient: true) }
         if isPaused { return Absence("it has no Pod, and spec.paused is set", isTransient: false) }
@@ -124,55 +141,63 @@ package struct MemberEvidence: Sendable {
         return Absence(message, isTransient: true)
     }
 
-    private func absence(of pod: Object, at now: Timestamp) -> Absence {
-        if pod.hasPodEnded {
-            var message = isBackingOff ? "its Pod keeps failing" : "its Pod has ended"
-            if let cause = pod["status", "message"].stringValue { message += " (\(cause))" }
-            return Absence(message, isTransient: !isPaused && !isBackingOff)
+    private func absence(of pod: PodView, at now: Timestamp) -> Absence {
+        if pod.hasEnded {
+            let cause = pod.message.map { " (\($0))" } ?? ""
+            return Absence("its Pod has ended\(cause)", isTransient: !isPaused)
         }
-        let podAge = age(of: pod, "creationTimestamp", at: now)
-        guard pod.podNodeName != nil else { return schedulingAbsence(of: pod, age: podAge) }
+        let age = now.since(pod.creationTime ?? now)
+        guard pod.nodeName != nil else { return schedulingAbsence(of: pod, age: age) }
         if let down = nodeAbsence { return down }
-        if pod.isContainerRunning {
+        let container = pod.container
+        if container.lastExit?.isOutOfMemory == true, silentFor < Self.shortDelay {
+            let message = "its container was killed at its memory limit; \(Self.memoryRemedy)"
+            return Absence(message, isTransient: false, cause: .outOfMemory)
+        }
+        if container.isRunning {
             let message = agentError ?? "its agent is not responding"
             return Absence(message, isTransient: silentFor < Self.shortDelay)
         }
-        if let failure = pod.initContainerFailure { return failure }
-        let container = pod.memberContainer
-        if let reason = container["state", "terminated", "reason"].stringValue {
-            let restarts = container["restartCount"].intValue ?? 0
-            return Absence("its container has exited (\(reason))", isTransient: restarts == 0)
+        for other in pod.initContainers {
+            guard let failure = other.failure else { continue }
+            var absence = Self.cannotRun("its init container \(other.name) \(failure)")
+            absence.blamesConfiguration = true
+            return absence
         }
-        let reason = container["state", "waiting", "reason"].stringValue ?? "ContainerCreating"
-        if reason == "ContainerCreating" || reason == "PodInitializing" {
-            if podAge < Self.startDelay { return Absence("its Pod is starting", isTransient: true) }
-            return Absence("its Pod has not started; see the Pod's events", isTransient: false)
+        if let reason = container.exit?.reason, container.restarts == 0 {
+            return Absence("its container has exited (\(reason))", isTransient: true)
         }
-        var message = "its container cannot start: \(reason)"
-        if let detail = container["state", "waiting", "message"].stringValue {
-            message += " (\(detail))"
-        }
-        return Absence(message, isTransient: false)
+        if let failure = container.failure { return Self.cannotRun("its container \(failure)") }
+        if container.exit != nil { return Self.cannotRun("its container keeps exiting") }
+        if age < Self.startDelay { return Absence("its Pod is starting", isTransient: true) }
+        return Self.cannotRun("its Pod has not started; see the Pod's events")
     }
 
-    private func schedulingAbsence(of pod: Object, age: Duration) -> Absence {
-        guard let cause = pod.condition("PodScheduled")["message"].stringValue else {
-            return Absence("its Pod is not scheduled yet", isTransient: age < Self.startDelay)
+    private func schedulingAbsence(of pod: PodView, age: Duration) -> Absence {
+        guard let cause = pod.schedulingFailure else {
+            let message = "its Pod is not scheduled yet"
+            return age < Self.startDelay
+                ? Absence(message, isTransient: true) : Self.cannotRun(message)
         }
         var message = "its Pod cannot be scheduled"
         // The scheduler does not name the class.
-        if let claim, claim.isClaimUnbound, cause.lowercased().contains("persistent") {
-            if let name = claim["spec", "storageClassName"].stringValue {
+        if let claim, claim.isUnbound, cause.lowercased().contains("persistent") {
+            if let name = claim.storageClass {
                 message += " (check that storage class \"\(name)\" exists and has a volume for it)"
             } else {
                 message += " (there is no default storage class: set spec.storage.storageClassName)"
             }
         }
-        return Absence("\(message): \(cause)", isTransient: age < Self.shortDelay)
+        message += ": \(cause)"
+        return age < Self.shortDelay ? Absence(message, isTransient: true) : Self.cannotRun(message)
+    }
+
+    private static func cannotRun(_ message: String) -> Absence {
+        Absence(message, isTransient: false, cause: .podCannotRun)
     }
 
     private var nodeAbsence: Absence? {
-        guard let node, !node.isNodeReady else { return nil }
+        guard let node, !node.isReady else { return nil }
         return possiblyLost("its node \(node.name) is not ready")
     }
 
@@ -183,11 +208,17 @@ package struct MemberEvidence: Sendable {
             + MetadataKey.lostMembers
         return Absence("\(cause); \(remedy)", isTransient: false)
     }
+}
 
-    private func age(of object: Object, _ field: String, at now: Timestamp) -> Duration {
-        guard let text = object["metadata", field].stringValue, let time = Timestamp(text) else {
-            return .zero
+extension PodView.Container {
+    /// Why it failed or cannot start. A failure stands while the container is tried again.
+    fileprivate var failure: String? {
+        if let exit = lastExit, exit.code != 0 {
+            let output = exit.output.map { podAdvice(String($0.suffix(500))) }
+            return "failed: \(output ?? "exit code \(exit.code)")"
         }
-        return now.since(time)
+        guard let reason = waitingReason, reason != "PodInitializing", reason != "ContainerCreating"
+        else { return nil }
+        return "cannot start: \(reason)" + (waitingMessage.map { " (\($0))" } ?? "")
     }
 }

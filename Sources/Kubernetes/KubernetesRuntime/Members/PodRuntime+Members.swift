@@ -36,7 +36,7 @@ extension PodRuntime {
 
     /// Host names are never shared between clusters, so this only notes the record.
     package func reserve(_ record: ClusterRecord) async {
-        memory.withLock { $0.record = record }
+        self.record.withLock { $0 = record }
     }
 
     package func release(uid: String) async {}
@@ -50,18 +50,22 @@ extension PodRuntime {
     package func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String? {
         let record = try currentRecord()
         let name = member.name
-        let known = entry(of: name)
+        let known = agents[name]
         guard let report = known.evidence.report, let pod = known.evidence.pod,
-            let node = pod.podNodeName
+            let node = pod.nodeName
         else { return "\(name): \(known.absence.message)" }
-        // Deleting the Pod of a terminating PVC would delete the data.
-        if isOutdated(pod, of: member, in: record), !known.evidence.isClaimGoing {
-            try await delete(.pods, pod, why: "its template has changed")
+        var state = objectState(of: record)
+        // The worker has not saved a joining member's configuration yet.
+        state.record.update(name) { $0 = member }
+        state.members[name] = ObjectState.Member(pod: pod, claim: known.evidence.claim)
+        let replacement = planObjects(state, for: .start(member: name))
+        if !replacement.isEmpty {
+            try await applier.apply(replacement, for: .start(member: name)).check()
             return "the Pod of \(name) is being recreated with the new template"
         }
         guard member.launched || report.isNameResolved else {
             let wait = "\(member.slot.address) does not resolve to its Pod yet"
-            guard let cause = memory.withLock({ $0.sharedError }) else { return wait }
+            guard let cause = shared.failure else { return wait }
             return "\(wait); \(cause)"
         }
         // Fencing depends on knowing where the member may be running.
@@ -71,6 +75,15 @@ extension PodRuntime {
             try await records.saveNodes(nodes)
         }
         return nil
+    }
+
+    package func admitDisruption(
+        of member: String,
+        relyingOn others: [String]
+    ) async throws(OperatorError) -> String? {
+        try await evictions.admitDisruption(of: member, relyingOn: others, in: currentRecord()) {
+            agents[$0].evidence.pod?.isTerminating == true
+        }
     }
 
     /// The agent runs the binary of its own Pod, which `provide` has checked.
@@ -90,13 +103,15 @@ extension PodRuntime {
         _ member: String,
         gracePeriod: Duration
     ) async throws(OperatorError) -> String? {
-        let evidence = entry(of: member).evidence
+        let evidence = agents[member].evidence
         if evidence.report == nil, evidence.readError == nil {
             // Kubernetes itself stops a Pod that was deleted.
-            guard let pod = evidence.pod, pod.hasContainerStarted, !pod.isTerminating,
+            guard let pod = evidence.pod, pod.container.hasStarted, !pod.isTerminating,
                 !evidence.isFenced
             else { return nil }
         }
+        // Such an agent starts nothing, and must not write to files of another user.
+        if evidence.isIdle, evidence.isAgentUnusable { return nil }
         return try await send(.stop(gracePeriod: gracePeriod), to: member).process
     }
 
@@ -105,8 +120,8 @@ extension PodRuntime {
     package var location: String { "namespace \(namespace)" }
 
     package func location(of member: String) -> String {
-        guard let record = memory.withLock({ $0.record }) else { return "the PVC of \(member)" }
-        return "PVC \(objects(record).claimName(of: member))"
+        guard let record = record.withLock({ $0 }) else { return "the PVC of \(member)" }
+        return "PVC \(ClusterObjects(record, owner: context.owner).claimName(of: member))"
     }
 
     /// `leftovers` has reported any earlier cluster's PVC.
@@ -124,16 +139,16 @@ extension PodRuntime {
 
     /// Skips unreachable members; `maintain` catches up when they return.
     package func updateCopies(of record: ClusterRecord) async -> [OperatorError] {
-        memory.withLock { $0.record = record }
+        self.record.withLock { $0 = record }
         var errors: [OperatorError] = []
         for name in record.members.map(\.name) {
-            let known = entry(of: name)
+            let known = agents[name]
             guard known.evidence.report?.volume.state == .intact, known.copy != record else {
                 continue
             }
             do throws(OperatorError) {
                 try await send(.updateCopy(record: record), to: name)
-                memory.withLock { $0.members[name, default: Entry()].copy = record }
+                agents.update(name) { $0.copy = record }
             } catch {
                 errors.append(error)
             }
@@ -142,7 +157,7 @@ extension PodRuntime {
     }
 
     package func checkUnused(_ member: String) async throws(OperatorError) {
-        if entry(of: member).evidence.isFenced { return }
+        if agents[member].evidence.isFenced { return }
         try await send(.checkUnused, to: member)
     }
 
@@ -163,20 +178,19 @@ extension PodRuntime {
         _ member: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> String? {
-        // The label comes first: it keeps `maintain` from recreating the Pod.
-        let claim = try await findClaim(of: member, record)
-        if let claim {
-            var metadata: Object = [:]
-            metadata["labels", MetadataKey.trash] = "true"
-            let now = context.clocks.wallNow()
-            metadata["annotations", MetadataKey.trashedAt] = .string(now.description)
-            try await patch(.claims, claim, metadata: metadata)
-        }
-        if let pod = try await findPod(of: member, record) {
-            try await delete(.pods, pod, why: "it is no longer a member")
-        }
-        guard let claim, !claim.isTerminating else { return nil }
+        var state = objectState(of: record)
+        state.members[member] = try await readObjects(of: member, in: record)
+        try await applier.pursue(.trash(member: member), in: state).check()
+        guard let claim = state.members[member]?.claim, !claim.isTerminating else { return nil }
         return "PVC \(claim.name) with the label \(MetadataKey.trash)=true"
+    }
+
+    package func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] {
+        trash.expired(of: record)
+    }
+
+    package func purge(_ trash: String) async throws(OperatorError) {
+        try await self.trash.purge(trash, of: currentRecord())
     }
 
     package func clusterVersion(in member: String) async throws(OperatorError) -> EtcdVersion? {
@@ -193,6 +207,10 @@ extension PodRuntime {
     }
 
     // MARK: - Not supported
+
+    private func unsupported(_ what: String) -> OperatorError {
+        OperatorError(.refused, "\(what) is not supported on Kubernetes yet")
+    }
 
     package func move(
         _ member: String,

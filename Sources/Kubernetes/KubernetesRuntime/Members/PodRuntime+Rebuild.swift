@@ -9,11 +9,11 @@ extension PodRuntime {
     /// Only an agent can read a PVC, so this creates missing Pods. They start no member.
     package func leftovers() async -> Leftovers {
         var leftovers = Leftovers()
-        let claims: [Object]
-        do throws(APIError) {
-            let selector = "\(MetadataKey.cluster)=\(context.name.name)"
-            let api = context.api
-            claims = try await api.list(.claims, namespace: namespace, labelSelector: selector)
+        let claims: [ClaimView]
+        do throws(OperatorError) {
+            claims = try await reader.claims(
+                matching: "\(MetadataKey.cluster)=\(context.name.name)"
+            )
         } catch {
             leftovers.descriptions = ["PVCs of the cluster may exist (\(error))"]
             return leftovers
@@ -32,16 +32,17 @@ extension PodRuntime {
         return leftovers
     }
 
-    private func rebuildRecord(from all: [Object]) async throws(OperatorError) -> ClusterRecord? {
-        let claims = all.filter { $0.claimMember != nil && !$0.isTrashed && !$0.isClaimUnbound }
-        guard let uid = claims.first?.labels[MetadataKey.uid] else { return nil }
-        guard claims.allSatisfy({ $0.labels[MetadataKey.uid] == uid }) else {
+    private func rebuildRecord(from all: [ClaimView]) async throws(OperatorError) -> ClusterRecord?
+    {
+        let claims = all.filter { $0.member != nil && !$0.isTrashed && !$0.isUnbound }
+        guard let uid = claims.first?.clusterUID else { return nil }
+        guard claims.allSatisfy({ $0.clusterUID == uid }) else {
             throw obstacle("the PVCs differ in the label \(MetadataKey.uid)")
         }
         guard let draft = try await draftRecord(uid: uid) else { return nil }
-        try await ensureSecret(draft)
-        let pods = try await ensurePods(on: claims, draft)
-        let responses = await readTraces(from: pods)
+        try await shared.ensureSecret(draft)
+        let pods = try await startAgents(on: claims, draft)
+        let responses = await agents.readTraces(from: pods)
 
         var traces: [RecordTrace] = []
         var nodes: [String: String] = [:]
@@ -55,16 +56,16 @@ extension PodRuntime {
                 traces.append(report.trace)
                 epoch = max(epoch, report.epoch)
                 revision = max(revision, report.revision ?? 0)
-                if report.isRunning { nodes[pod.name] = pod.podNodeName }
+                if report.isRunning { nodes[pod.name] = pod.nodeName }
             case .failure(let error)?: throw obstacle(error.description)
             case nil: throw obstacle("Pod \(pod.name) is not running")
             }
         }
-        let trash = all.filter { $0.isTrashed && $0.labels[MetadataKey.uid] == uid }
+        let trash = all.filter { $0.isTrashed && $0.clusterUID == uid }
         let rebuilt = try ClusterRecord.rebuild(
             context.name,
             from: traces,
-            trashed: trash.compactMap { $0.claimMember },
+            trashed: trash.compactMap { $0.member },
             loggedOwner: { _, _ in nil }
         )
         guard var record = rebuilt, record.uid == uid, epoch < UInt64.max else {
@@ -84,7 +85,7 @@ extension PodRuntime {
     /// Stands in for the record where Pods and the Secret are built. Nil if the cluster is paused.
     private func draftRecord(uid: String) async throws(OperatorError) -> ClusterRecord? {
         let name = context.name
-        guard let object = try await read(.etcdClusters, name.name, namespace: namespace),
+        guard let object = try await reader.read(.etcdClusters, name.name, namespace: namespace),
             let cluster = EtcdCluster.decode(served: object.tree).resource
         else { throw OperatorError(.state, "the EtcdCluster is deleted or invalid") }
         if cluster.spec.paused { return nil }
@@ -92,75 +93,24 @@ extension PodRuntime {
         return ClusterRecord(cluster: cluster, uid: uid, token: uid, slots: [slot], source: "")
     }
 
-    /// Returns the Pods whose agents must respond. If one differs from the rebuilt record's
-    /// template, `provide` replaces it before its member starts.
-    private func ensurePods(
-        on claims: [Object],
+    /// Returns the Pods whose agents must respond.
+    private func startAgents(
+        on claims: [ClaimView],
         _ draft: ClusterRecord
-    ) async throws(OperatorError) -> [Object] {
-        let member = draft.members[0]
-        let idle = template(of: member, in: draft)
-        var pods: [Object] = []
+    ) async throws(OperatorError) -> [PodView] {
+        var state = objectState(of: draft)
         for claim in claims {
-            guard let name = claim.claimMember else { continue }
-            let existing = try await findPod(of: name, draft)
-            if claim.isTerminating || claim.isClaimLost {
-                if let existing, existing.isContainerRunning { pods.append(existing) }
-            } else if let existing {
-                let isStale = isOutdated(existing, of: member, in: draft)
-                if isDueForRecreation(existing) || (isStale && !existing.hasContainerStarted) {
-                    try await delete(.pods, existing, why: "its agent does not run")
-                }
-                pods.append(existing)
-            } else {
-                let policy = context.pullPolicy
-                let pod = objects(draft).pod(of: name, template: idle, pullPolicy: policy)
-                try await create(.pods, pod)
-                pods.append(pod)
-            }
+            guard let name = claim.member else { continue }
+            let pod = try await reader.pod(name, of: draft)
+            state.members[name] = ObjectState.Member(pod: pod, claim: claim)
+        }
+        try await applier.pursue(.rebuild, in: state).check()
+        var pods: [PodView] = []
+        for (name, found) in state.members.sorted(by: { $0.key < $1.key }) {
+            if found.claim?.isGoing == true, found.pod?.container.isRunning != true { continue }
+            guard let pod = found.pod else { throw obstacle("Pod \(name) is not running") }
+            pods.append(pod)
         }
         return pods
     }
-
-    typealias TraceResponse = Result<TraceReport, OperatorError>
-
-    /// By member. Pods without an agent are left out.
-    func readTraces(from pods: [Object]) async -> [String: TraceResponse] {
-        await withTaskGroup(of: (String, TraceResponse?).self) { group -> [String: TraceResponse] in
-            for pod in pods {
-                group.addTask { (pod.name, await self.readTrace(from: pod)) }
-            }
-            var responses: [String: TraceResponse] = [:]
-            for await (name, response) in group { responses[name] = response }
-            return responses
-        }
-    }
-
-    private func readTrace(from pod: Object) async -> TraceResponse? {
-        do throws(OperatorError) {
-            guard let agent = try connect(to: pod, of: pod.name) else { return nil }
-            let report = try await agent.trace()
-            return TraceResponse.success(report)
-        } catch {
-            return TraceResponse.failure(error)
-        }
-    }
-}
-
-extension Object {
-    /// The member whose PVC this is; nil for any other PVC.
-    var claimMember: String? {
-        guard let member = labels[MetadataKey.member], let uid = labels[MetadataKey.uid],
-            name == "\(member)-\(uid)"
-        else { return nil }
-        return member
-    }
-
-    /// The record's revision when this PVC was created. A value that cannot be one is ignored.
-    var recordRevision: UInt64? {
-        guard let revision = UInt64(annotations[MetadataKey.revision] ?? "") else { return nil }
-        return revision < 1 << 62 ? revision : nil
-    }
-
-    var isTrashed: Bool { labels[MetadataKey.trash] != nil }
 }

@@ -1,4 +1,5 @@
 import AgentProtocol
+import ClusterAPI
 package import Controller
 import KubernetesAPI
 package import Planning
@@ -6,6 +7,35 @@ import Synchronization
 
 /// A recovery: the survivor's agent makes a snapshot, and the seed's agent restores it.
 extension PodRuntime {
+    /// The cluster whose seed needs a Pod. A requested restore gets one as soon as its snapshot is
+    /// fetched, so that no member is stopped for a seed that finds no room.
+    func wantedSuccessor(of record: ClusterRecord) -> ClusterRecord? {
+        if let built = record.clusterBeingBuilt { return built }
+        guard record.phase == .bootstrapped, !record.wantsNoPods,
+            let wanted = record.accepted.spec.restore
+        else { return nil }
+        if let recovery = record.recovery {
+            let isUnderway = recovery.restore?.id == wanted.id && recovery.phase != .retiring
+            return isUnderway ? record.likelySuccessor : nil
+        }
+        // The last report will do: the Pod should outlast a restart of the work Pod.
+        guard !record.hasRestored(wanted.id), let prepared = work.state.report?.prepared,
+            prepared.id == wanted.id, prepared.failure == nil
+        else { return nil }
+        return record.likelySuccessor
+    }
+
+    package func seedAbsence(of record: ClusterRecord) async -> Absence? {
+        guard record.recovery == nil, let seed = wantedSuccessor(of: record)?.members.first?.name
+        else { return nil }
+        await agents.inspect(seed, in: record)
+        if isReachable(seed) { return nil }
+        let absence = agents[seed].absence
+        var message = "\(seed), the restored cluster's first member: \(absence.message)"
+        if !absence.isTransient { message += "; a restore needs room for one more Pod and PVC" }
+        return Absence(message, isTransient: absence.isTransient)
+    }
+
     package func checkSpaceToSalvage(_ member: String) async throws(OperatorError) {
         try await send(.checkSpaceToSalvage, to: member)
     }
@@ -18,7 +48,7 @@ extension PodRuntime {
         try await send(.salvage, to: member).required(\.salvaged)
     }
 
-    /// `maintain` has created the seed's PVC and Pod.
+    /// Upkeep has created the seed's PVC and Pod.
     package func seed(
         _ member: ClusterRecord.Member,
         from snapshot: Recovery.Salvaged,
@@ -55,20 +85,20 @@ extension PodRuntime {
     private func awaitAgent(of member: String, in record: ClusterRecord) async {
         let deadline = context.clocks.monotonicNow() + .seconds(60)
         while !Task.isCancelled, context.clocks.monotonicNow() < deadline {
-            await inspect(member, in: record)
-            if isReachable(member) || !entry(of: member).absence.isTransient { return }
+            await agents.inspect(member, in: record)
+            if isReachable(member) || !agents[member].absence.isTransient { return }
             await context.sleep(.milliseconds(250))
         }
     }
 
     package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
         for name in record.recovery?.retiring ?? [] {
-            await inspect(name, in: record)
+            await agents.inspect(name, in: record)
             do throws(OperatorError) {
                 if isReachable(name) { try await send(.retire(record: record), to: name) }
             } catch {
                 // Clients are waiting, and no Pod is ever created for a trashed PVC.
-                warn("cannot mark an old member's data as retired", error)
+                context.warn("cannot mark an old member's data as retired", error)
             }
             _ = try await moveToTrash(name, in: record)
         }
@@ -78,7 +108,7 @@ extension PodRuntime {
     package func clearRecoveryWork() async throws(OperatorError) -> Bool {
         var isClear = true
         for member in try currentRecord().members {
-            guard entry(of: member.name).evidence.report?.volume.state == .intact else { continue }
+            guard agents[member.name].evidence.report?.volume.state == .intact else { continue }
             let result = try await send(.clearRecoveryWork, to: member.name)
             if try !result.required(\.flag) { isClear = false }
         }
@@ -90,12 +120,12 @@ extension PodRuntime {
         let record = try currentRecord()
         // Nothing is written to a seed before this phase, and it has no Pod.
         guard record.clusterBeingBuilt != nil else { return true }
-        await inspect(member, in: record)
-        let known = entry(of: member)
+        await agents.inspect(member, in: record)
+        let known = agents[member]
         if known.evidence.report != nil {
             return try await send(.clearSeed(record: record), to: member).required(\.flag)
         }
-        if known.evidence.readError == nil, known.evidence.claim?.isClaimUnbound ?? true {
+        if known.evidence.readError == nil, known.evidence.claim?.isUnbound ?? true {
             return true
         }
         if known.absence.isTransient { return false }

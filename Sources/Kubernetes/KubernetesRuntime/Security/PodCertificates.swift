@@ -44,10 +44,9 @@ package struct PodCertificates: Certificates {
 
     /// The member's agent has no TLS, although its Pod names the current image.
     private func isStuck(_ member: String) -> Bool {
-        let evidence = runtime.entry(of: member).evidence
+        let evidence = runtime.agents[member].evidence
         guard let report = evidence.report, report.certificates == nil else { return false }
-        let container: Object? = evidence.pod?["spec", "containers"].items.first
-        return container?["image"].stringValue == runtime.context.memberImage
+        return evidence.pod?.image == runtime.context.memberImage
     }
 }
 
@@ -114,7 +113,7 @@ private struct AgentDelivery: CertificateDelivery {
         to member: ClusterRecord.Member
     ) async throws(OperatorError) -> String? {
         let name = member.name
-        let known = runtime.entry(of: name)
+        let known = runtime.agents[name]
         guard let report = known.evidence.report else { return "\(name): \(known.absence.message)" }
         guard let held = report.certificates else { return runtime.lacksTLS(name).description }
         let digest = AgentReport.CertificateFiles.digest(of: files)
@@ -126,7 +125,7 @@ private struct AgentDelivery: CertificateDelivery {
             if error.code == .control || error.code == .refused { return error.description }
             throw error
         }
-        runtime.memory.withLock { $0.members[name]?.evidence.report?.certificates?.digest = digest }
+        runtime.agents.update(name) { $0.evidence.report?.certificates?.digest = digest }
         return nil
     }
 
@@ -135,7 +134,7 @@ private struct AgentDelivery: CertificateDelivery {
         guard members.isEmpty else { return }
         runtime.identity.withLock { $0.certificates = nil }
         for member in try runtime.currentRecord().members {
-            guard runtime.entry(of: member.name).evidence.report?.certificates != nil else {
+            guard runtime.agents[member.name].evidence.report?.certificates != nil else {
                 continue
             }
             if let why = try await deliver([], to: member) { throw OperatorError(.control, why) }
@@ -147,7 +146,7 @@ extension PodRuntime {
     /// The flags that name the member's certificate files; empty if it starts without TLS.
     func certificateArguments(of member: ClusterRecord.Member) throws(OperatorError) -> [String] {
         guard let tls = (member.next ?? member.launch)?.tls else { return [] }
-        guard let files = entry(of: member.name).evidence.report?.certificates else {
+        guard let files = agents[member.name].evidence.report?.certificates else {
             throw lacksTLS(member.name)
         }
         return tls.fileArguments(directory: files.directory)

@@ -50,7 +50,7 @@ extension PodRuntime {
     private func podAddress(of host: String) -> String? {
         let member = String(host.prefix { $0 != "." })
         guard host == "\(member).\(context.name.peerDomain)" else { return nil }
-        return entry(of: member).evidence.pod?["status", "podIP"].stringValue
+        return agents[member].evidence.pod?.address
     }
 
     private func currentUser() throws(OperatorError) -> EtcdUser? {

@@ -60,7 +60,7 @@ struct PluginRollout: AsyncParsableCommand {
         let served = try ServedCluster(words, kubectl)
         switch try progress(of: served) {
         case .complete(let generation):
-            print("\(served.name.argument) is rolled out: generation \(generation)")
+            print("\(served.name.name) is rolled out: generation \(generation)")
             return nil
         case .failed(let why): throw CommandFailure(.failed, "\(served.name.argument): \(why)")
         case .waiting(let what): return what

@@ -139,7 +139,7 @@ struct ServedCluster {
             let patch: Object = ["spec": spec]
             let target = "\(Self.kind)/\(object.name)"
             _ = try kubectl.object(["patch", target, "--type=merge", "--patch=\(patch.json)"])
-            Terminal.standardOutput.write("\(name.argument) \(outcome)\n")
+            Terminal.standardOutput.write("\(name.name) \(outcome)\n")
             return
         }
         var patch = Object.null

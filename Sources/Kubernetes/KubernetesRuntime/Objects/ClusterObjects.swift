@@ -3,26 +3,6 @@ package import ClusterAPI
 package import KubernetesAPI
 package import Planning
 
-/// The keys of the labels and annotations that the runtime reads.
-enum MetadataKey {
-    static let cluster = "etcd-operator.dev/cluster"
-    static let uid = "etcd-operator.dev/uid"
-    static let member = "etcd-operator.dev/member"
-    /// `member` on a member's Pod; `work` on the work Pod and its PVCs.
-    static let role = "etcd-operator.dev/role"
-    static let incarnation = "etcd-operator.dev/incarnation"
-    static let voter = "etcd-operator.dev/voter"
-    static let trash = "etcd-operator.dev/trash"
-    /// On a Pod: `PodTemplate.fingerprint`.
-    static let template = "etcd-operator.dev/template"
-    /// On a PVC: the size and class that the spec asked for, before Kubernetes' defaults.
-    static let request = "etcd-operator.dev/request"
-    /// On a member's PVC: `RecordRevisions.latest` at its creation.
-    static let revision = "etcd-operator.dev/record-revision"
-    /// On the EtcdCluster, set by a user: comma-separated member IDs.
-    static let lostMembers = "etcd-operator.dev/lost-members"
-}
-
 extension ClusterName {
     /// The DNS domain of the members' host names.
     var peerDomain: String { "\(name)-peers.\(namespace).svc" }
@@ -34,6 +14,9 @@ extension ClusterName {
 package struct ClusterObjects: Sendable {
     private static let volumePath = "/var/lib/etcd"
     private static let certificatesPath = "/etc/etcd-operator/agent"
+    private static let defaultIDs: [String: Object] = [
+        "runAsUser": 65532, "runAsGroup": 65532, "fsGroup": 65532,
+    ]
 
     private let record: ClusterRecord
     private let owner: Object
@@ -136,6 +119,8 @@ package struct ClusterObjects: Sendable {
         labels[MetadataKey.incarnation] = String(record.incarnation)
         labels[MetadataKey.voter] = String(isVoter(member))
         var annotations = ["linkerd.io/inject": "disabled"]
+        // Admission may put a sidecar first.
+        annotations["kubectl.kubernetes.io/default-container"] = PodView.containerName
         annotations.merge(settings.annotations) { $1 }
         annotations[MetadataKey.template] = template.fingerprint
         pod["metadata", "labels"] = .strings(labels)
@@ -163,7 +148,8 @@ package struct ClusterObjects: Sendable {
             "agent", "--namespace", record.namespace, "--cluster", record.name, "--member", member,
             "--volume", Self.volumePath, "--certificates", Self.certificatesPath,
         ]
-        var container: Object = ["name": "member", "command": ["/usr/local/bin/etcd-operator"]]
+        var container: Object = ["name": .string(PodView.containerName)]
+        container["command"] = ["/usr/local/bin/etcd-operator"]
         container["image"] = .string(image)
         container["args"] = .strings(arguments)
         container["env"] = [
@@ -176,7 +162,9 @@ package struct ClusterObjects: Sendable {
         container["securityContext", "readOnlyRootFilesystem"] = true
         container["securityContext", "allowPrivilegeEscalation"] = false
         container["securityContext", "capabilities", "drop"] = ["ALL"]
-        let data: Object = ["name": "data", "mountPath": .string(Self.volumePath)]
+        let data: Object = [
+            "name": .string(PodView.volumeName), "mountPath": .string(Self.volumePath),
+        ]
         let agent: Object = ["name": "agent", "mountPath": .string(Self.certificatesPath)]
         container["volumeMounts"] = [data, agent]
         return container
@@ -202,7 +190,7 @@ package struct ClusterObjects: Sendable {
     }
 
     private func volumes(of member: String) -> Object {
-        var data: Object = ["name": "data"]
+        var data: Object = ["name": .string(PodView.volumeName)]
         data["persistentVolumeClaim", "claimName"] = .string(claimName(of: member))
         // The CA's key and the operator's must stay out of the Pod.
         var items: [Object] = []
@@ -217,7 +205,7 @@ package struct ClusterObjects: Sendable {
 
     /// A user's context replaces the IDs, so that OpenShift can assign its own.
     private func securityContext(_ settings: ClusterSpec.Pod) -> Object {
-        var context: Object = ["runAsUser": 65532, "runAsGroup": 65532, "fsGroup": 65532]
+        var context = Object.map(Self.defaultIDs)
         if let custom = settings.securityContext { context = Object(custom) }
         let defaults: [String: Object] = [
             "runAsNonRoot": true,
@@ -225,6 +213,16 @@ package struct ClusterObjects: Sendable {
             "seccompProfile": ["type": "RuntimeDefault"],
         ]
         return .map(defaults.merging(context.fields) { $1 })
+    }
+
+    /// The Pod for a platform that assigns user IDs itself; nil if the Pod's are not our default.
+    static func withoutDefaultIDs(_ pod: Object) -> Object? {
+        var result = pod
+        for (key, value) in defaultIDs {
+            guard pod["spec", "securityContext", key] == value else { return nil }
+            result["spec", "securityContext", key] = .null
+        }
+        return result
     }
 
     private func placement(_ settings: ClusterSpec.Pod) -> Object {
@@ -235,16 +233,34 @@ package struct ClusterObjects: Sendable {
             "priorityClassName", "imagePullSecrets",
         ]
         for key in copied { spec[key] = custom[key] }
+        let spread = spec["topologySpreadConstraints"].items.map(ignoringWorkPods)
+        if !spread.isEmpty { spec["topologySpreadConstraints"] = .list(spread) }
+        let required = "requiredDuringSchedulingIgnoredDuringExecution"
+        let apart = spec["affinity", "podAntiAffinity", required].items.map(ignoringWorkPods)
+        if !apart.isEmpty { spec["affinity", "podAntiAffinity", required] = .list(apart) }
         // Node affinity alone must not let two members share a node.
         guard spec["affinity", "podAntiAffinity"].isNull else { return spec }
         let byZone: Object = [
             "weight": 100, "podAffinityTerm": term("topology.kubernetes.io/zone"),
         ]
         var rules: Object = [:]
-        rules["requiredDuringSchedulingIgnoredDuringExecution"] = [term("kubernetes.io/hostname")]
+        rules[required] = [term("kubernetes.io/hostname")]
         rules["preferredDuringSchedulingIgnoredDuringExecution"] = [byZone]
         spec["affinity", "podAntiAffinity"] = rules
         return spec
+    }
+
+    /// A work Pod has the members' labels, so a rule that keeps members apart would also keep it
+    /// off their nodes.
+    private func ignoringWorkPods(_ rule: Object) -> Object {
+        if rule["labelSelector"].isNull { return rule }
+        let other: Object = [
+            "key": .string(MetadataKey.role), "operator": "NotIn", "values": ["work"],
+        ]
+        var result = rule
+        let expressions = rule["labelSelector", "matchExpressions"].items
+        result["labelSelector", "matchExpressions"] = .list(expressions + [other])
+        return result
     }
 
     /// Selects one incarnation, so that a recovery's seed can run beside the old Pods.

@@ -3,11 +3,6 @@ import ClusterAPI
 import KubernetesAPI
 import Planning
 
-extension MetadataKey {
-    /// On a work PVC: an agent has responded from it.
-    static let used = "etcd-operator.dev/used"
-}
-
 /// Builds the Pod that runs a cluster's backup jobs, and its PVC.
 struct WorkObjects: Sendable {
     private let record: ClusterRecord
@@ -17,10 +12,10 @@ struct WorkObjects: Sendable {
     let mounts: WorkMounts
 
     /// - Parameter hasLatestSettings: Use the accepted `spec.pod`, even before it is rolled out.
-    init(_ record: ClusterRecord, context: ClusterContext, hasLatestSettings: Bool = false) {
+    init(_ record: ClusterRecord, defaults: PodDefaults, hasLatestSettings: Bool = false) {
         self.record = record
-        objects = ClusterObjects(record, owner: context.owner)
-        pullPolicy = context.pullPolicy
+        objects = ClusterObjects(record, owner: defaults.owner)
+        pullPolicy = defaults.pullPolicy
         mounts = WorkMounts(record.accepted.spec)
         // No rollout applies: the Pod has the operator's image.
         var current = record
@@ -36,7 +31,21 @@ struct WorkObjects: Sendable {
         var unlaunched = record.members[0]
         unlaunched.launch = nil
         unlaunched.next = nil
-        template = PodTemplate(of: unlaunched, in: current, defaultImage: context.memberImage)
+        template = PodTemplate(of: unlaunched, in: current, defaultImage: defaults.memberImage)
+    }
+
+    /// What a work Pod should be while the members have not proven an edit of `spec.pod`.
+    ///
+    /// It keeps the proven settings, so that a bad edit stops no backup. But the edit may be the
+    /// fix for a Pod that cannot start, and a restore or rollout may be waiting for that Pod. So a
+    /// Pod that does not start alternates between the two.
+    init(_ record: ClusterRecord, defaults: PodDefaults, for pod: PodView, at now: Timestamp) {
+        let proven = WorkObjects(record, defaults: defaults)
+        let latest = WorkObjects(record, defaults: defaults, hasLatestSettings: true)
+        let isLatest = pod.fingerprint == latest.fingerprint
+        let age = now.since(pod.creationTime ?? now)
+        let isStuck = !pod.container.hasStarted && age >= .seconds(120)
+        self = isLatest == isStuck ? proven : latest
     }
 
     var name: String { record.workPodName }
@@ -52,20 +61,20 @@ struct WorkObjects: Sendable {
     }
 
     /// Nil unless the PVC is a work PVC of this cluster.
-    func number(of claim: Object) -> Int? {
+    func number(of claim: ClaimView) -> Int? {
         let prefix = "\(objects.claimName(of: name))-"
-        guard claim.labels[MetadataKey.uid] == record.uid, claim.name.hasPrefix(prefix) else {
+        guard claim.clusterUID == record.uid, claim.name.hasPrefix(prefix) else {
             return nil
         }
         return Int(claim.name.dropFirst(prefix.count))
     }
 
     /// The PVC that the Pod should have; nil if it needs a new one.
-    func currentClaim(in claims: [Object]) -> Object? {
-        let own: [Object] = claims.filter { number(of: $0) != nil }
+    func currentClaim(in claims: [ClaimView]) -> ClaimView? {
+        let own: [ClaimView] = claims.filter { number(of: $0) != nil }
         let newest = own.max { (number(of: $0) ?? 0) < (number(of: $1) ?? 0) }
-        guard let newest, newest.labels[MetadataKey.trash] == nil else { return nil }
-        return newest.isTerminating || newest.isClaimLost ? nil : newest
+        guard let newest, !newest.isTrashed, !newest.isGoing else { return nil }
+        return newest
     }
 
     // MARK: - Pod
@@ -79,7 +88,7 @@ struct WorkObjects: Sendable {
     }
 
     /// A member's Pod, without what makes it a member or keeps members apart.
-    func pod(on claim: Object) -> Object {
+    func pod(on claim: ClaimView) -> Object {
         var pod = objects.pod(of: name, template: template, pullPolicy: pullPolicy)
         for key in [MetadataKey.member, MetadataKey.incarnation, MetadataKey.voter] {
             pod["metadata", "labels", key] = .null
@@ -132,12 +141,5 @@ extension ClusterRecord {
         if accepted.spec.backup.store.isThere || recovery?.restore != nil { return true }
         guard let restore = accepted.spec.restore else { return false }
         return !hasRestored(restore.id)
-    }
-}
-
-extension Object {
-    /// The PVC that this work Pod keeps its state on.
-    var workClaimName: String? {
-        self["spec", "volumes"].items.first?["persistentVolumeClaim", "claimName"].stringValue
     }
 }

@@ -1,6 +1,5 @@
 import AgentProtocol
 import KubernetesAPI
-import Planning
 
 extension MemberImages.Etcd {
     /// A directory of the PVC. With an emptyDir, `kubectl drain` would refuse to evict the Pod.
@@ -16,7 +15,8 @@ extension MemberImages.Etcd {
         let copier = "\(Self.directory)/copy-executable"
         let binary = EtcdBinary.installedPath
         var mount: Object = [
-            "name": "data", "subPath": "engine", "mountPath": .string(Self.directory),
+            "name": .string(PodView.volumeName), "subPath": "engine",
+            "mountPath": .string(Self.directory),
         ]
 
         // Equal resources keep the Pod's QoS class, and satisfy a ResourceQuota.
@@ -53,37 +53,5 @@ extension MemberImages.Etcd {
 
         spec["initContainers"] = [prepare, copy, check]
         spec["containers"] = .list(containers)
-    }
-}
-
-extension Object {
-    /// Why an init container keeps this Pod from starting; nil if none has failed.
-    var initContainerFailure: Absence? {
-        for status in self["status", "initContainerStatuses"].items {
-            guard let cause = status.containerFailure else { continue }
-            let name = status["name"].stringValue ?? ""
-            var absence = Absence("its init container \(name) \(cause)", isTransient: false)
-            absence.blamesConfiguration = true
-            return absence
-        }
-        return nil
-    }
-
-    /// From a container's status. A failure stands while the container is tried again.
-    private var containerFailure: String? {
-        var ended = self["state", "terminated"]
-        if ended.isNull { ended = self["lastState", "terminated"] }
-        if let code = ended["exitCode"].intValue, code != 0 {
-            let output = ended["message"].stringValue ?? "exit code \(code)"
-            let words = output.split(whereSeparator: { $0.isWhitespace })
-            return "failed: \(words.joined(separator: " "))"
-        }
-        guard let reason = self["state", "waiting", "reason"].stringValue,
-            reason != "PodInitializing", reason != "ContainerCreating"
-        else { return nil }
-        guard let detail = self["state", "waiting", "message"].stringValue else {
-            return "cannot start: \(reason)"
-        }
-        return "cannot start: \(reason) (\(detail))"
     }
 }

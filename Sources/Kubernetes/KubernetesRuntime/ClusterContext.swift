@@ -71,4 +71,12 @@ package struct ClusterContext: Sendable {
         self.clocks = clocks
         self.logger = logger
     }
+
+    var podDefaults: PodDefaults {
+        PodDefaults(owner: owner, memberImage: memberImage, pullPolicy: pullPolicy)
+    }
+
+    func warn(_ message: String, _ error: OperatorError) {
+        logger.warning("\(message)", metadata: ["error": "\(error)"])
+    }
 }

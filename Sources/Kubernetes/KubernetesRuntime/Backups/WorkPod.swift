@@ -1,0 +1,233 @@
+import AgentProtocol
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Planning
+import Synchronization
+
+/// Observes the work Pod and its agent, and sends the agent orders.
+final class WorkPod: Sendable {
+    private let context: ClusterContext
+    private let reader: ObjectReader
+    private let records: ConfigMapRecords
+    private let shared: SharedObjects
+    private let work = Mutex(WorkState())
+    private let sequence = Mutex<UInt64>(0)
+
+    init(_ context: ClusterContext, records: ConfigMapRecords, shared: SharedObjects) {
+        self.context = context
+        self.records = records
+        self.shared = shared
+        reader = ObjectReader(context: context)
+    }
+
+    var state: WorkState { work.withLock { $0 } }
+
+    // MARK: - Upkeep
+
+    /// Reads what `planObjects` needs, and returns what keeps the Pod from being created.
+    func readObjects(of record: ClusterRecord) async -> (ObjectState.Work?, OperatorError?) {
+        var found = ObjectState.Work()
+        guard record.wantsWorkPod else {
+            found.pod = reader.cachedPods(of: record).first { $0.name == record.workPodName }
+            return (found, nil)
+        }
+        var missing: OperatorError?
+        do throws(OperatorError) {
+            found.pod = try await reader.pod(record.workPodName, of: record)
+            let proven = WorkObjects(record, defaults: context.podDefaults)
+            found.claims = reader.cachedClaims(of: record)
+            if found.pod == nil
+                || proven.currentClaim(in: found.claims)?.name != found.pod?.claimName
+            {
+                // The cache of PVCs may lag behind that of Pods.
+                let selector = "\(MetadataKey.uid)=\(record.uid),\(MetadataKey.role)=work"
+                found.claims = try await reader.claims(matching: selector)
+            }
+            var isSettled = false
+            if let pod = found.pod {
+                let wanted = wantedFingerprint(of: pod, record)
+                // Its successor keeps these settings.
+                work.withLock { $0.triesLatestSettings = wanted != proven.fingerprint }
+                isSettled = pod.fingerprint == wanted && pod.container.hasStarted
+                found.isNodeDown =
+                    pod.nodeName != nil && reader.cachedNode(of: pod)?.isReady != true
+            }
+            if !isSettled { missing = try await missingMount(of: proven.mounts) }
+        } catch {
+            return (nil, error)
+        }
+        let known = state
+        let away = context.clocks.monotonicNow() - (known.awaySince ?? .zero)
+        if known.awaySince != nil, away >= record.accepted.spec.healing.replaceAfter {
+            found.longAbsence = known.absence?.message
+        }
+        found.lacksMount = missing != nil
+        found.isReachable = known.isReachable
+        found.mayHoldSafetyBackup = known.mayHoldSafetyBackup
+        found.triesLatestSettings = known.triesLatestSettings
+        return (found, missing)
+    }
+
+    private func wantedFingerprint(of pod: PodView, _ record: ClusterRecord) -> String {
+        let now = context.clocks.wallNow()
+        return WorkObjects(record, defaults: context.podDefaults, for: pod, at: now).fingerprint
+    }
+
+    /// The kubelet would only wait for these. The agent reports a missing key.
+    private func missingMount(of mounts: WorkMounts) async throws(OperatorError) -> OperatorError? {
+        let namespace = context.name.namespace
+        var needed: [(APIResource, String)] = mounts.secrets.map { (.secrets, $0.name) }
+        if let claim = mounts.claim { needed.append((.claims, claim.name)) }
+        for (resource, name) in needed {
+            if try await reader.read(resource, name, namespace: namespace) != nil { continue }
+            return OperatorError(
+                .notFound,
+                "\(resource.kind) \(name) does not exist in namespace \(namespace)",
+                remedy: "create it, or correct spec.backup"
+            )
+        }
+        return nil
+    }
+
+    func noteUpkeep(_ applied: [ObjectAction], failure: OperatorError?, of record: ClusterRecord)
+        async
+    {
+        work.withLock { $0.upkeepFailure = failure?.description }
+        for action in applied where action.owner == record.workPodName {
+            switch action.change {
+            // The time that the previous PVC was away does not count against this one.
+            case .createClaim: work.withLock { $0.awaySince = nil }
+            case .trashClaim(let claim, _): await reportReplacement(of: claim, why: action.reason)
+            default: break
+            }
+        }
+    }
+
+    private func reportReplacement(of claim: ClaimView, why: String) async {
+        var message = "moved PVC \(claim.name) to the trash, to replace the work Pod: \(why)"
+        let unstored: [String] = state.report?.unstoredSafetyBackups ?? []
+        if !unstored.isEmpty {
+            let ids = unstored.joined(separator: ", ")
+            message += "; keep the PVC, which holds the safety backup of restore \(ids)"
+        }
+        await records.publisher.warn(.backupUnavailable, message)
+    }
+
+    // MARK: - Observing
+
+    func inspect(_ record: ClusterRecord, credentials: JobCredentials) async {
+        guard record.wantsWorkPod else { return work.withLock { $0 = WorkState() } }
+        let objects = WorkObjects(record, defaults: context.podDefaults)
+        var evidence = MemberEvidence()
+        evidence.isPaused = record.accepted.spec.paused
+        evidence.claim = objects.currentClaim(in: reader.cachedClaims(of: record))
+        evidence.upkeepFailure = self.state.upkeepFailure
+        var report: WorkReport?
+        var isOutdated = false
+        do throws(OperatorError) {
+            evidence.pod = try await reader.pod(objects.name, of: record)
+            evidence.node = reader.cachedNode(of: evidence.pod)
+            // An outdated Pod lacks the mounts that the record's spec needs.
+            if let pod = evidence.pod {
+                isOutdated = pod.fingerprint != wantedFingerprint(of: pod, record)
+                if !isOutdated { report = try await observe(pod, record, forJobs: credentials) }
+            }
+        } catch {
+            evidence.agentError = error.description
+        }
+        if isOutdated { evidence.agentError = "its Pod is outdated" }
+        let (now, wall) = (context.clocks.monotonicNow(), context.clocks.wallNow())
+        var state = work.withLock { $0 }
+        state.update(report, evidence, of: record, at: now, wall: wall)
+        var blocker: String?
+        if let absence = state.absence, !absence.isTransient { blocker = absence.message }
+        let wasReported = state.isAbsenceReported
+        state.isAbsenceReported = blocker != nil
+        let updated = state
+        work.withLock { $0 = updated }
+        if let blocker, !wasReported { await records.publisher.warn(.backupUnavailable, blocker) }
+    }
+
+    /// Nil if the Pod has no agent that could take orders.
+    private func observe(
+        _ pod: PodView,
+        _ record: ClusterRecord,
+        forJobs: JobCredentials
+    ) async throws(OperatorError) -> WorkReport? {
+        guard !pod.isTerminating, pod.container.isRunning,
+            let address = pod.address,
+            let credentials = shared.secret?.credentials
+        else { return nil }
+        // Waiting for the timeout in every reconcile would slow the healing of that node's member.
+        if reader.cachedNode(of: pod)?.isReady == false { return nil }
+        let key = "\(pod.uid) \(address) \(credentials.hashValue)"
+        if work.withLock({ $0.agentKey }) != key {
+            let client = AgentClient(
+                podIP: address,
+                hostName: "\(pod.name).\(context.name.peerDomain)",
+                podUID: pod.uid,
+                member: pod.name,
+                credentials: credentials
+            )
+            work.withLock { state in
+                state.agent = client
+                state.agentKey = key
+            }
+        }
+        let agent: (any WorkConnection)? = work.withLock { $0.agent }
+        return try await agent?.observeWork(
+            record,
+            status: records.publisher.latest,
+            requests: context.backupRequests(),
+            credentials: forJobs,
+            epoch: records.epoch
+        )
+    }
+
+    // MARK: - Orders
+
+    /// Sends an order to an agent that responded when it was last observed.
+    @discardableResult
+    func send(_ order: WorkOrder) async throws(OperatorError) -> OrderResult {
+        let known = work.withLock { $0 }
+        guard known.isReachable, let agent = known.agent else {
+            throw OperatorError(.control, known.absence?.message ?? "the cluster has no work Pod")
+        }
+        let number = sequence.withLock { last -> UInt64 in
+            last += 1
+            return last
+        }
+        let serial = Order.Serial(epoch: records.epoch, sequence: number)
+        return try await agent.sendWork(order, uid: known.clusterUID, serial: serial)
+    }
+
+    /// Runs a job until it exits.
+    ///
+    /// - Parameter inspect: Observes the agent from within a reconcile. Without it the result comes
+    ///   from later reconciles, so that the wait ends soon after the worker does.
+    func run(
+        _ job: BackgroundJob,
+        inspect: () async -> Void = {}
+    ) async throws(OperatorError) {
+        let started = try await send(.startJob(job: job)).required(\.job)
+        let startedAt = context.clocks.monotonicNow()
+        while !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(250))
+            await inspect()
+            let known = work.withLock { $0 }
+            // The cluster needs no work Pod any more.
+            guard let report = known.report else { return }
+            if let result = report.results.first(where: { $0.job == started }) {
+                if let failure = result.failure { throw failure }
+                return
+            }
+            if known.reportedAt > startedAt, report.agent != started.agent {
+                throw OperatorError(.control, "cannot \(job): the work Pod was restarted")
+            }
+            let silence = context.clocks.monotonicNow() - max(known.reportedAt, startedAt)
+            if silence > .seconds(120) { break }
+        }
+        throw OperatorError(.control, "the work Pod has not reported on the job to \(job)")
+    }
+}

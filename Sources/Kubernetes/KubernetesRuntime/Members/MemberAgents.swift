@@ -1,0 +1,151 @@
+import AgentProtocol
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Planning
+import Synchronization
+
+/// Observes a cluster's members through their objects and agents, and sends the agents orders.
+final class MemberAgents: Sendable {
+    typealias TraceResponse = Result<TraceReport, OperatorError>
+
+    private let context: ClusterContext
+    private let reader: ObjectReader
+    private let records: ConfigMapRecords
+    private let shared: SharedObjects
+    private let entries = Mutex<[String: MemberEntry]>([:])
+    private let sequence = Mutex<UInt64>(0)
+
+    init(_ context: ClusterContext, records: ConfigMapRecords, shared: SharedObjects) {
+        self.context = context
+        self.records = records
+        self.shared = shared
+        reader = ObjectReader(context: context)
+    }
+
+    subscript(member: String) -> MemberEntry { entries.withLock { $0[member] } ?? MemberEntry() }
+
+    func update(_ member: String, _ change: @Sendable (inout MemberEntry) -> Void) {
+        entries.withLock { change(&$0[member, default: MemberEntry()]) }
+    }
+
+    func forget(allBut names: Set<String>) {
+        entries.withLock { all in all = all.filter { names.contains($0.key) } }
+    }
+
+    // MARK: - Observing
+
+    /// Updates the member's entry from its objects and its agent.
+    func inspect(_ name: String, in record: ClusterRecord) async {
+        var evidence = await readObjects(of: name, in: record)
+        if evidence.readError == nil, let pod = evidence.pod {
+            do throws(OperatorError) {
+                let agent = try connect(to: pod)
+                evidence.report = try await agent?.observe(record, exitsAfter: self[name].cursor)
+            } catch {
+                evidence.agentError = error.description
+            }
+        }
+        // Here, because steps inspect a member and then send it an order.
+        records.check(revision: evidence.report?.revision, of: "the agent of \(name)")
+        let found = evidence
+        let (now, wall) = (context.clocks.monotonicNow(), context.clocks.wallNow())
+        update(name) { $0.update(found, at: now, wall: wall) }
+    }
+
+    private func readObjects(of name: String, in record: ClusterRecord) async -> MemberEvidence {
+        var evidence = MemberEvidence()
+        let member = record.member(name)
+        evidence.id = member?.id?.description
+        evidence.isLaunched = member?.launched ?? false
+        evidence.isHibernating = record.wantsNoPods
+        evidence.isPaused = record.accepted.spec.paused
+        evidence.upkeepFailure = self[name].upkeepFailure
+        if let id = evidence.id {
+            let listed = context.annotations()[MetadataKey.lostMembers] ?? ""
+            let ids = listed.lowercased().split { $0 == "," || $0.isWhitespace }
+            evidence.isDeclaredLost = ids.contains { $0 == id }
+        }
+        do throws(OperatorError) {
+            evidence.pod = try await reader.pod(name, of: record)
+            evidence.claim = try await reader.claim(of: name, record)
+            if evidence.hasNoVolume, let node = records.nodes[name] {
+                let found = try await reader.read(.nodes, node, namespace: nil)
+                evidence.lastNode = found.map { NodeView($0) }
+                evidence.deletedNode = found == nil ? node : nil
+            }
+        } catch {
+            evidence.readError = error.description
+        }
+        evidence.node = reader.cachedNode(of: evidence.pod)
+        return evidence
+    }
+
+    /// By member. Pods without an agent are left out.
+    func readTraces(from pods: [PodView]) async -> [String: TraceResponse] {
+        await withTaskGroup(of: (String, TraceResponse?).self) { group -> [String: TraceResponse] in
+            for pod in pods {
+                group.addTask { (pod.name, await self.readTrace(from: pod)) }
+            }
+            var responses: [String: TraceResponse] = [:]
+            for await (name, response) in group { responses[name] = response }
+            return responses
+        }
+    }
+
+    private func readTrace(from pod: PodView) async -> TraceResponse? {
+        do throws(OperatorError) {
+            guard let agent = try connect(to: pod) else { return nil }
+            return TraceResponse.success(try await agent.trace())
+        } catch {
+            return TraceResponse.failure(error)
+        }
+    }
+
+    /// Nil if the Pod has no agent that could take orders.
+    private func connect(to pod: PodView) throws(OperatorError) -> (any AgentConnection)? {
+        guard !pod.isTerminating, !pod.hasEnded, let address = pod.address else { return nil }
+        guard let credentials = shared.secret?.credentials else {
+            throw shared.failure
+                ?? OperatorError(.state, "the agents' Secret has not been read yet")
+        }
+        let key = "\(pod.uid) \(address) \(credentials.hashValue)"
+        let known = self[pod.name]
+        if known.agentKey == key { return known.agent }
+        let recipient = AgentRequest.Recipient(member: pod.name, podUID: pod.uid)
+        let hostName = "\(pod.name).\(context.name.peerDomain)"
+        let agent = context.connectAgent(recipient, address, hostName, credentials)
+        update(pod.name) { entry in
+            entry.agent = agent
+            entry.agentKey = key
+        }
+        return agent
+    }
+
+    // MARK: - Orders
+
+    var hasSentOrders: Bool { sequence.withLock { $0 > 0 } }
+
+    /// Sends an order to an agent that responded when it was last observed.
+    func send(_ order: Order, to member: String, uid: String) async throws(OperatorError)
+        -> OrderResult
+    {
+        if let why = records.rollback { throw records.rollbackError(why) }
+        let known = self[member]
+        guard known.evidence.report != nil, let agent = known.agent else {
+            throw OperatorError(.control, "cannot reach \(member): \(known.absence.message)")
+        }
+        let number = sequence.withLock { last -> UInt64 in
+            last += 1
+            return last
+        }
+        var serial = Order.Serial(epoch: records.epoch, sequence: number)
+        serial.revision = records.revisions?.latest
+        do throws(OperatorError) {
+            return try await agent.send(order, uid: uid, serial: serial)
+        } catch {
+            let remedy = podAdvice(error.remedy)
+            throw OperatorError(error.code, error.what, at: error.place, remedy: remedy)
+        }
+    }
+}

@@ -1,0 +1,66 @@
+import AgentProtocol
+import ClusterAPI
+import Controller
+import Planning
+
+/// What the runtime remembers about one member between observations.
+struct MemberEntry: Sendable {
+    var evidence = MemberEvidence()
+    private(set) var process = ProcessObservation(state: .unreachable)
+    private(set) var volume = VolumeObservation(
+        state: .unreachable(Absence("it has no Pod yet", isTransient: true))
+    )
+    /// Why its Pod or PVC could not be created or deleted.
+    var upkeepFailure: String?
+    /// The connection to the agent, and the Pod's UID and address that it was made for.
+    var agent: (any AgentConnection)?
+    var agentKey = ""
+    /// From the agent's last response.
+    private(set) var cursor: AgentReport.Cursor?
+    /// Not yet taken by the observer.
+    var exits: [MemberExit] = []
+    var slowSyncs = 0
+    /// The copy of the record that its volume is known to have.
+    var copy: ClusterRecord?
+    private var silentSince: Duration?
+    private var fencedSince: Duration?
+    private var slowSyncTotal = 0
+
+    /// Why the agent cannot be reached.
+    var absence: Absence {
+        if case .unreachable(let absence) = volume.state { return absence }
+        return Absence("its volume is lost", isTransient: false)
+    }
+
+    mutating func update(_ found: MemberEvidence, at now: Duration, wall: Timestamp) {
+        noteMemoryKill(in: found.pod, at: now)
+        evidence = found
+        let isSilent = found.report == nil && found.pod?.container.isRunning == true
+        silentSince = isSilent ? (silentSince ?? now) : nil
+        evidence.silentFor = now - (silentSince ?? now)
+        fencedSince = found.isFenced ? (fencedSince ?? now) : nil
+        evidence.fencedFor = now - (fencedSince ?? now)
+        process = evidence.process(at: now)
+        volume = evidence.volume(at: wall)
+        guard let report = found.report else { return }
+        // The first report has exits of runs that this operator did not see. Taking one for a
+        // failed first start could restart a member that has voted with an empty volume.
+        if let cursor {
+            exits += report.memberExits(at: now)
+            let before = cursor.agent == report.cursor.agent ? slowSyncTotal : 0
+            slowSyncs += max(0, report.slowSyncs - before)
+        }
+        cursor = report.cursor
+        slowSyncTotal = report.slowSyncs
+    }
+
+    /// On cgroup v2 the kernel kills the agent with its member, so only the kubelet reports it.
+    private mutating func noteMemoryKill(in pod: PodView?, at now: Duration) {
+        guard let pod, let known = evidence.pod, known.uid == pod.uid,
+            let exit = pod.container.lastExit, exit.isOutOfMemory,
+            exit.time != known.container.lastExit?.time
+        else { return }
+        let cause = ExitCause.outOfMemory(MemberEvidence.memoryRemedy)
+        exits.append(MemberExit(cause: cause, at: now, ranFor: .zero, witnessed: false))
+    }
+}

@@ -1,0 +1,14 @@
+/// Replaces advice that works only on a machine. Agents share their disk code with the local
+/// runtime, and those of earlier releases stay until their Pods are recreated.
+func podAdvice(_ message: String) -> String {
+    let permissions = "check runAsUser and fsGroup in spec.pod.securityContext"
+    var text = message
+    if let start = text.firstRange(of: "run the command as the owner"),
+        let end = text[start.upperBound...].firstRange(of: "...`)")
+    {
+        text.replaceSubrange(start.lowerBound..<end.upperBound, with: permissions)
+    }
+    text.replace("make it readable and writable for this user", with: permissions)
+    text.replace("free up space on its file system", with: "raise spec.storage.size")
+    return text
+}

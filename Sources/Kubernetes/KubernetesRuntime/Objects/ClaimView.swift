@@ -1,0 +1,57 @@
+import ClusterAPI
+package import KubernetesAPI
+
+/// What the runtime reads from a PVC.
+package struct ClaimView: Hashable, Sendable {
+    package let name: String
+    let uid: String
+    let resourceVersion: String
+    /// The UID in the record of the cluster that created it.
+    let clusterUID: String?
+    /// The member whose PVC this is; nil for any other PVC.
+    let member: String?
+    /// The size and class that the spec asked for.
+    let request: String?
+    let storageClass: String?
+    /// What it requests and what it has.
+    let sizes: [String]
+    let isBound: Bool
+    /// It has never had a volume, and so has no data.
+    let isUnbound: Bool
+    let isLost: Bool
+    let isTerminating: Bool
+    let isTrashed: Bool
+    /// Nil if it is not trashed, or must be kept.
+    let trashTime: Timestamp?
+    /// An agent has responded from this work PVC.
+    let wasUsed: Bool
+    /// The record's revision at its creation. A value that cannot be one is ignored.
+    let recordRevision: UInt64?
+
+    package init(_ claim: Object) {
+        let (labels, annotations) = (claim.labels, claim.annotations)
+        let phase = claim["status", "phase"].stringValue
+        name = claim.name
+        uid = claim.uid
+        resourceVersion = claim.resourceVersion
+        clusterUID = labels[MetadataKey.uid]
+        let owner = labels[MetadataKey.member]
+        member = claim.name == "\(owner ?? "")-\(labels[MetadataKey.uid] ?? "")" ? owner : nil
+        request = annotations[MetadataKey.request]
+        storageClass = claim["spec", "storageClassName"].stringValue
+        let requested = claim["spec", "resources", "requests", "storage"]
+        sizes = [requested, claim["status", "capacity", "storage"]].compactMap { $0.stringValue }
+        isBound = phase == "Bound"
+        isUnbound = claim["spec", "volumeName"].isNull && phase == "Pending"
+        isLost = phase == "Lost"
+        isTerminating = claim.isTerminating
+        isTrashed = labels[MetadataKey.trash] != nil
+        trashTime = annotations[MetadataKey.trashedAt].flatMap { Timestamp($0) }
+        wasUsed = annotations[MetadataKey.used] != nil
+        let revision = annotations[MetadataKey.revision].flatMap { UInt64($0) }
+        recordRevision = revision.flatMap { $0 < 1 << 62 ? $0 : nil }
+    }
+
+    /// Only a Pod that has it mounted keeps its data in existence.
+    var isGoing: Bool { isTerminating || isLost }
+}

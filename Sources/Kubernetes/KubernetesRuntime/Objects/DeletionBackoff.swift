@@ -1,0 +1,39 @@
+/// Delays the deletion of a Pod whose predecessors were deleted for the same reason.
+///
+/// Whatever ended one Pod, such as a kubelet under disk pressure or an admission webhook, does the
+/// same to the next. Without a delay, the operator would create Pods as fast as it can.
+struct DeletionBackoff: Sendable {
+    private struct Key: Hashable {
+        let pod: String
+        let reason: String
+    }
+
+    private struct Series {
+        let count: Int
+        /// The last Pod, and when its deletion was first planned.
+        let uid: String
+        let at: Duration
+    }
+
+    /// A deletion this long after the previous one starts a new series.
+    private static let memory = Duration.seconds(600)
+
+    private var series: [Key: Series] = [:]
+
+    /// Notes a planned deletion, and returns the number of Pods before it if it has to wait.
+    mutating func delays(_ pod: PodView, because reason: String, at now: Duration) -> Int? {
+        let key = Key(pod: pod.name, reason: reason)
+        var current = series[key]
+        if current?.uid != pod.uid {
+            series = series.filter { now - $0.value.at < Self.memory }
+            current = Series(count: (series[key]?.count ?? 0) + 1, uid: pod.uid, at: now)
+            series[key] = current
+        }
+        guard let current else { return nil }
+        // A few edits in a row are normal, but a second failure is not.
+        let excess = current.count - (pod.hasEnded ? 1 : 3)
+        guard excess > 0 else { return nil }
+        let delay = Duration.seconds(min(120, 10 << min(excess - 1, 4)))
+        return now - current.at < delay ? current.count - 1 : nil
+    }
+}

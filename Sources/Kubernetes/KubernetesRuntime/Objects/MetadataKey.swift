@@ -1,0 +1,23 @@
+/// The keys of the labels and annotations that the runtime reads.
+enum MetadataKey {
+    static let cluster = "etcd-operator.dev/cluster"
+    static let uid = "etcd-operator.dev/uid"
+    static let member = "etcd-operator.dev/member"
+    /// `member` on a member's Pod; `work` on the work Pod and its PVCs.
+    static let role = "etcd-operator.dev/role"
+    static let incarnation = "etcd-operator.dev/incarnation"
+    static let voter = "etcd-operator.dev/voter"
+    static let trash = "etcd-operator.dev/trash"
+    /// On a PVC: when the operator trashed it. Without it, the PVC is never deleted.
+    static let trashedAt = "etcd-operator.dev/trashed-at"
+    /// On a work PVC: an agent has responded from it.
+    static let used = "etcd-operator.dev/used"
+    /// On a Pod: `PodTemplate.fingerprint`.
+    static let template = "etcd-operator.dev/template"
+    /// On a PVC: the size and class that the spec asked for, before Kubernetes' defaults.
+    static let request = "etcd-operator.dev/request"
+    /// On a member's PVC: `RecordRevisions.latest` at its creation.
+    static let revision = "etcd-operator.dev/record-revision"
+    /// On the EtcdCluster, set by a user: comma-separated member IDs.
+    static let lostMembers = "etcd-operator.dev/lost-members"
+}

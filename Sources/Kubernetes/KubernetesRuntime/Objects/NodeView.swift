@@ -1,0 +1,25 @@
+package import KubernetesAPI
+
+/// What the runtime reads from a Node.
+package struct NodeView: Hashable, Sendable {
+    /// Of Cluster Autoscaler and Karpenter.
+    private static let drainTaints: Set<String> = [
+        "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption",
+    ]
+
+    let name: String
+    let isReady: Bool
+    /// It is cordoned, or an autoscaler is about to drain it.
+    let isDraining: Bool
+    /// An administrator has declared that it is shut down.
+    let isOutOfService: Bool
+
+    package init(_ node: Object) {
+        let taints = Set(node["spec", "taints"].items.compactMap { $0["key"].stringValue })
+        let isCordoned = node["spec", "unschedulable"].boolValue == true
+        name = node.name
+        isReady = node.condition("Ready")["status"].stringValue == "True"
+        isDraining = isCordoned || !taints.isDisjoint(with: Self.drainTaints)
+        isOutOfService = taints.contains("node.kubernetes.io/out-of-service")
+    }
+}

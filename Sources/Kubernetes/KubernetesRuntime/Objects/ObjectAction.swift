@@ -1,0 +1,66 @@
+package import ClusterAPI
+package import KubernetesAPI
+
+/// What a cluster's Pods and PVCs are planned for.
+package enum ObjectGoal: Hashable, Sendable {
+    /// Matching the record, in every reconcile.
+    case upkeep
+    /// Running an agent on each PVC, to rebuild a lost record.
+    case rebuild
+    /// The planner's step that starts a member.
+    case start(member: String)
+    /// The planner's step that trashes a removed member's data.
+    case trash(member: String)
+    /// The planner's step that deletes expired trash.
+    case purge(ClaimView)
+    /// `deletionPolicy: Delete`, once the cluster and its Pods are gone.
+    case deleteData([ClaimView])
+
+    /// `DisruptionBudget` has admitted it.
+    var isAdmittedStep: Bool {
+        switch self {
+        case .start, .trash, .purge: true
+        case .upkeep, .rebuild, .deleteData: false
+        }
+    }
+}
+
+/// One write to a Pod or PVC, and why.
+package struct ObjectAction: Hashable, Sendable {
+    package enum Change: Hashable, Sendable {
+        case createPod(Object)
+        case createClaim(Object)
+        case deletePod(PodView)
+        /// Does not wait for the kubelet, so the Pod may go on running. Never for a member.
+        case forceDeletePod(PodView)
+        case deleteClaim(ClaimView)
+        /// Without a time, the PVC never expires.
+        case trashClaim(ClaimView, at: Timestamp?)
+        case markClaimUsed(ClaimView)
+        case patchPod(PodView, metadata: Object)
+    }
+
+    /// The name of the Pod that it is for. If one action fails, that Pod's later ones are skipped.
+    package let owner: String
+    package let change: Change
+    package let reason: String
+
+    package init(_ change: Change, for owner: String, because reason: String) {
+        self.owner = owner
+        self.change = change
+        self.reason = reason
+    }
+
+    /// Its journal line; nil for a change of labels that needs none.
+    var entry: (kind: String, text: String, target: String)? {
+        switch change {
+        case .createPod(let pod): ("CreatePod", "create Pod \(pod.name)", pod.name)
+        case .createClaim(let claim): ("CreateClaim", "create PVC \(claim.name)", claim.name)
+        case .deletePod(let pod): ("DeletePod", "delete Pod \(pod.name)", pod.name)
+        case .forceDeletePod(let pod): ("DeletePod", "force-delete Pod \(pod.name)", pod.name)
+        case .deleteClaim(let claim): ("DeleteClaim", "delete PVC \(claim.name)", claim.name)
+        case .trashClaim(let claim, _): ("TrashClaim", "trash PVC \(claim.name)", claim.name)
+        case .markClaimUsed, .patchPod: nil
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import ClusterAPI
+import KubernetesAPI
+import Planning
+
+/// Plans the work Pod and its PVC. Nothing here affects a member.
+extension ObjectState {
+    func workUpkeep() -> [ObjectAction] {
+        guard let work else { return [] }
+        guard record.wantsWorkPod else {
+            guard let pod = work.pod, !pod.isTerminating else { return [] }
+            // Its PVC stays, because it may hold a safety backup.
+            return [forWork(.deletePod(pod), "the spec has no backup store or restore")]
+        }
+        guard mayCreate else { return [] }
+        guard let pod = work.pod else { return work.lacksMount ? [] : createWorkPod(work) }
+        let wanted = WorkObjects(record, defaults: defaults, for: pod, at: now)
+        guard let claim = wanted.currentClaim(in: work.claims), claim.name == pod.claimName else {
+            return removeWorkPod(pod, work)
+        }
+        // A Pod that works goes on writing the delta log until its successor can start.
+        if work.lacksMount { return [] }
+        if let why = reasonToReplace(claim, of: pod, work) {
+            let expires = claim.isUnbound || !work.mayHoldSafetyBackup
+            return [forWork(.trashClaim(claim, at: expires ? now : nil), why)]
+        }
+        if pod.isTerminating { return [] }
+        if pod.hasEnded { return [forWork(.deletePod(pod), "it has ended")] }
+        if pod.fingerprint != wanted.fingerprint {
+            return [forWork(.deletePod(pod), "its template has changed")]
+        }
+        var actions: [ObjectAction] = []
+        if work.isReachable, !claim.wasUsed {
+            actions.append(forWork(.markClaimUsed(claim), "its agent has responded"))
+        }
+        if !pod.hasOwner {
+            actions.append(forWork(.patchPod(pod, metadata: ownership(of: pod)), "it has no owner"))
+        }
+        return actions
+    }
+
+    private func forWork(_ change: ObjectAction.Change, _ reason: String) -> ObjectAction {
+        ObjectAction(change, for: record.workPodName, because: reason)
+    }
+
+    /// The Pod needs its PVC's UID, so a new PVC is planned alone.
+    private func createWorkPod(_ work: Work) -> [ObjectAction] {
+        let wanted = WorkObjects(
+            record,
+            defaults: defaults,
+            hasLatestSettings: work.triesLatestSettings
+        )
+        if let claim = wanted.currentClaim(in: work.claims) {
+            return [forWork(.createPod(wanted.pod(on: claim)), "backup jobs have no Pod")]
+        }
+        let last: Int = work.claims.compactMap { wanted.number(of: $0) }.max() ?? 0
+        return [forWork(.createClaim(wanted.claim(number: last + 1)), "backup jobs have no PVC")]
+    }
+
+    private func reasonToReplace(_ claim: ClaimView, of pod: PodView, _ work: Work) -> String? {
+        if isMisconfigured(claim, of: pod.name) {
+            return "spec.storage changed before the PVC was bound"
+        }
+        if work.isNodeDown { return work.longAbsence }
+        // A new PVC does not help a Pod that never worked, lacks its image, or lacks memory.
+        let waiting = pod.container.waitingReason ?? ""
+        let lacksImage = waiting.hasPrefix("Image") || waiting.hasPrefix("ErrImage")
+        let lacksMemory = pod.container.lastExit?.isOutOfMemory == true
+        return claim.wasUsed && !lacksImage && !lacksMemory ? work.longAbsence : nil
+    }
+
+    /// A dead node never confirms a deletion, and the successor needs the name. Unlike a member,
+    /// this Pod may then still run: its successor has another PVC, and takes the next store epoch.
+    private func removeWorkPod(_ pod: PodView, _ work: Work) -> [ObjectAction] {
+        let why = "its PVC is trashed, deleted or lost"
+        if work.isNodeDown {
+            return [forWork(.forceDeletePod(pod), "\(why), and its node is not ready")]
+        }
+        return pod.isTerminating ? [] : [forWork(.deletePod(pod), why)]
+    }
+}

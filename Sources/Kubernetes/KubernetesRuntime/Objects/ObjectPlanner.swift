@@ -1,0 +1,199 @@
+import ClusterAPI
+import KubernetesAPI
+import Planning
+
+/// Decides every creation and deletion of a cluster's Pods and PVCs. The same state always gives
+/// the same actions, and only `ObjectApplier` executes them.
+///
+/// A Pod runs an agent, which starts the member only when ordered to. So upkeep only keeps Pods in
+/// existence, and the cluster's planner alone decides what runs in them.
+package func planObjects(_ state: ObjectState, for goal: ObjectGoal) -> [ObjectAction] {
+    switch goal {
+    case .upkeep: return state.upkeep()
+    case .rebuild: return state.agentsForRebuild()
+    case .start(let member): return state.podForStart(of: member)
+    case .trash(let member): return state.trash(member)
+    case .purge(let claim):
+        let why = "its data is on every member and in a backup"
+        return [ObjectAction(.deleteClaim(claim), for: claim.name, because: why)]
+    case .deleteData(let claims):
+        // A user may have copied the labels to another PVC, such as the backup store's.
+        return claims.filter { $0.name.contains(state.record.uid) }.map { claim in
+            ObjectAction(
+                .deleteClaim(claim),
+                for: claim.name,
+                because: "spec.deletionPolicy is Delete"
+            )
+        }
+    }
+}
+
+/// A member together with the record that its objects are built from.
+private struct Tenant {
+    let member: ClusterRecord.Member
+    let record: ClusterRecord
+    /// It has no data that counts, so its PVC may be created or replaced.
+    let isNew: Bool
+}
+
+extension ObjectState {
+    fileprivate func upkeep() -> [ObjectAction] {
+        var tenants = record.members.map { member in
+            Tenant(member: member, record: record, isNew: !member.launched && !member.hasLog)
+        }
+        if let successor {
+            tenants.append(Tenant(member: successor.members[0], record: successor, isNew: true))
+        }
+        let wanted = record.podNames.union(tenants.map { $0.member.name })
+        let leftovers = members.keys.filter { !wanted.contains($0) }.sorted()
+        // Leftovers go first: they may hold the room that a member needs.
+        return leftovers.flatMap(removeLeftover) + tenants.flatMap(maintain) + workUpkeep()
+    }
+
+    private func removeLeftover(_ name: String) -> [ObjectAction] {
+        let why = "\(name) is not a member"
+        if let pod = members[name]?.pod {
+            if pod.isTerminating || pod.isServingVoter { return [] }
+            return [ObjectAction(.deletePod(pod), for: name, because: why)]
+        }
+        guard let claim = members[name]?.claim, claim.isUnbound, !claim.isTerminating else {
+            return []
+        }
+        return [ObjectAction(.deleteClaim(claim), for: name, because: "\(why), and it has no data")]
+    }
+
+    private func maintain(_ tenant: Tenant) -> [ObjectAction] {
+        let name = tenant.member.name
+        guard let found = members[name] else { return [] }
+        guard let pod = found.pod else {
+            return mayCreate && !tenant.record.wantsNoPods ? create(tenant, on: found.claim) : []
+        }
+        if pod.isTerminating { return [] }
+        if !pod.isServingVoter, let why = reasonToDelete(pod, found, of: tenant) {
+            return [ObjectAction(.deletePod(pod), for: name, because: why)]
+        }
+        var metadata = ownership(of: pod)
+        let voter = String(objects(tenant.record).isVoter(name))
+        if pod.labels[MetadataKey.voter] != voter {
+            metadata["labels", MetadataKey.voter] = .string(voter)
+        }
+        if metadata.fields.isEmpty { return [] }
+        let why = "its metadata is outdated"
+        return [ObjectAction(.patchPod(pod, metadata: metadata), for: name, because: why)]
+    }
+
+    private func create(_ tenant: Tenant, on claim: ClaimView?) -> [ObjectAction] {
+        let name = tenant.member.name
+        let pod = createPod(name, like: tenant.member, in: tenant.record, because: "it has no Pod")
+        if let claim {
+            if claim.isTerminating { return [] }
+            if tenant.isNew, claim.isLost || isMisconfigured(claim, of: name) {
+                let why = "it is unusable and holds no data"
+                return [ObjectAction(.deleteClaim(claim), for: name, because: why)]
+            }
+            return claim.isLost || claim.isTrashed ? [] : [pod]
+        }
+        // An empty volume must never take the place of a launched member's.
+        guard tenant.isNew else { return [] }
+        var new = objects(record).claim(of: name, storage: record.accepted.spec.storage)
+        if let revision {
+            new["metadata", "annotations", MetadataKey.revision] = .string(String(revision))
+        }
+        return [ObjectAction(.createClaim(new), for: name, because: "\(name) is new"), pod]
+    }
+
+    private func reasonToDelete(_ pod: PodView, _ found: Member, of tenant: Tenant) -> String? {
+        if pod.hasEnded { return "it has ended" }
+        guard let claim = found.claim, !claim.isGoing else {
+            // Otherwise the Pod is all that keeps the data.
+            return tenant.isNew || !pod.container.hasStarted ? "its PVC is deleted or lost" : nil
+        }
+        if tenant.record.wantsNoPods {
+            return found.isIdle || !pod.container.isRunning ? "the cluster is stopped" : nil
+        }
+        if tenant.isNew, isMisconfigured(claim, of: pod.name) {
+            return "spec.storage has changed before its PVC was bound"
+        }
+        // The start step replaces the other outdated Pods. A new member's does not wait for that:
+        // its anti-affinity may keep the others from being scheduled.
+        let canStart = pod.container.isRunning && !found.isUnusable && !tenant.isNew
+        guard !canStart, isOutdated(pod, of: tenant.member, in: tenant.record) else { return nil }
+        return "its template has changed"
+    }
+
+    // MARK: - Steps
+
+    fileprivate func podForStart(of name: String) -> [ObjectAction] {
+        // Deleting the Pod of a terminating PVC would delete the data.
+        guard let member = record.member(name), let pod = members[name]?.pod,
+            members[name]?.claim?.isGoing == false, isOutdated(pod, of: member, in: record)
+        else { return [] }
+        return [ObjectAction(.deletePod(pod), for: name, because: "its template has changed")]
+    }
+
+    fileprivate func trash(_ name: String) -> [ObjectAction] {
+        var changes: [ObjectAction.Change] = []
+        // The label comes first: it keeps upkeep from recreating the Pod.
+        if let claim = members[name]?.claim { changes.append(.trashClaim(claim, at: now)) }
+        if let pod = members[name]?.pod, !pod.isTerminating { changes.append(.deletePod(pod)) }
+        return changes.map { ObjectAction($0, for: name, because: "\(name) is no longer a member") }
+    }
+
+    // MARK: - A lost record
+
+    /// `record` is a draft, whose one member supplies the template. If that differs from the
+    /// rebuilt record's, the start step replaces the Pod.
+    fileprivate func agentsForRebuild() -> [ObjectAction] {
+        let model = record.members[0]
+        return members.keys.sorted().compactMap { name -> ObjectAction? in
+            guard members[name]?.claim?.isGoing == false else { return nil }
+            guard let pod = members[name]?.pod else {
+                return createPod(name, like: model, in: record, because: "its PVC must be read")
+            }
+            let isStuck = !pod.container.hasStarted && isOutdated(pod, of: model, in: record)
+            guard pod.hasEnded || isStuck, !pod.isTerminating else { return nil }
+            return ObjectAction(.deletePod(pod), for: name, because: "its agent does not run")
+        }
+    }
+
+    // MARK: - Desired objects
+
+    /// The EtcdCluster may have been deleted with `--cascade=orphan` and applied again.
+    func ownership(of pod: PodView) -> Object {
+        pod.hasOwner ? [:] : ["ownerReferences": [defaults.owner]]
+    }
+
+    private func objects(_ record: ClusterRecord) -> ClusterObjects {
+        ClusterObjects(record, owner: defaults.owner)
+    }
+
+    private func template(of member: ClusterRecord.Member, in record: ClusterRecord) -> PodTemplate
+    {
+        PodTemplate(of: member, in: record, defaultImage: defaults.memberImage)
+    }
+
+    private func createPod(
+        _ name: String,
+        like member: ClusterRecord.Member,
+        in record: ClusterRecord,
+        because reason: String
+    ) -> ObjectAction {
+        let wanted = template(of: member, in: record)
+        let pod = objects(record).pod(of: name, template: wanted, pullPolicy: defaults.pullPolicy)
+        return ObjectAction(.createPod(pod), for: name, because: reason)
+    }
+
+    private func isOutdated(
+        _ pod: PodView,
+        of member: ClusterRecord.Member,
+        in record: ClusterRecord
+    ) -> Bool {
+        pod.fingerprint != template(of: member, in: record).fingerprint
+    }
+
+    /// The PVC was never bound, and the spec now asks for another size or class.
+    func isMisconfigured(_ claim: ClaimView, of name: String) -> Bool {
+        let wanted = objects(record).claim(of: name, storage: record.accepted.spec.storage)
+        return claim.isUnbound && claim.request != ClaimView(wanted).request
+    }
+}

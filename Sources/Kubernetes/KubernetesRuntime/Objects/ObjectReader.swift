@@ -1,0 +1,76 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Planning
+
+/// Reads one cluster's objects from the caches, and from the API server where absence matters.
+struct ObjectReader: Sendable {
+    let context: ClusterContext
+
+    private var namespace: String { context.name.namespace }
+
+    // MARK: - Cached
+
+    func cachedPods(of record: ClusterRecord) -> [PodView] {
+        context.pods().filter { $0.labels[MetadataKey.uid] == record.uid }.map { PodView($0) }
+    }
+
+    func cachedClaims(of record: ClusterRecord) -> [ClaimView] {
+        context.claims().filter { $0.labels[MetadataKey.uid] == record.uid }.map { ClaimView($0) }
+    }
+
+    func cachedNode(of pod: PodView?) -> NodeView? {
+        pod?.nodeName.flatMap(context.node).map { NodeView($0) }
+    }
+
+    // MARK: - Confirmed
+
+    func pod(_ name: String, of record: ClusterRecord) async throws(OperatorError) -> PodView? {
+        try await find(.pods, name, in: context.pods(), record).map { PodView($0) }
+    }
+
+    func claim(of member: String, _ record: ClusterRecord) async throws(OperatorError) -> ClaimView?
+    {
+        let name = ClusterObjects(record, owner: context.owner).claimName(of: member)
+        // A lost PVC is evidence of data loss, which must not rest on the cache.
+        let cache = context.claims().filter { $0.name == name && !ClaimView($0).isLost }
+        return try await find(.claims, name, in: cache, record).map { ClaimView($0) }
+    }
+
+    func claims(matching selector: String) async throws(OperatorError) -> [ClaimView] {
+        do throws(APIError) {
+            let api = context.api
+            let found = try await api.list(.claims, namespace: namespace, labelSelector: selector)
+            return found.map { ClaimView($0) }
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+    }
+
+    /// Nil only if the API server has no such object: a cache lags, and omits objects without our
+    /// labels. Throws if the object is not this cluster's.
+    func find(
+        _ resource: APIResource,
+        _ name: String,
+        in cache: [Object] = [],
+        _ record: ClusterRecord
+    ) async throws(OperatorError) -> Object? {
+        let cached = cache.first { $0.name == name && $0.labels[MetadataKey.uid] == record.uid }
+        if let cached { return cached }
+        guard let found = try await read(resource, name, namespace: namespace) else { return nil }
+        if found.labels[MetadataKey.uid] == record.uid { return found }
+        throw OperatorError(foreign: resource, name, uid: record.uid)
+    }
+
+    func read(
+        _ resource: APIResource,
+        _ name: String,
+        namespace: String?
+    ) async throws(OperatorError) -> Object? {
+        do throws(APIError) {
+            return try await context.api.get(resource, namespace: namespace, name: name)
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+    }
+}

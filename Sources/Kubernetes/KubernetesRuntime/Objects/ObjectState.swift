@@ -1,0 +1,102 @@
+package import ClusterAPI
+import KubernetesAPI
+package import Planning
+
+/// What the operator puts into every Pod of a cluster.
+package struct PodDefaults: Sendable {
+    /// The `ownerReferences` entry that names the EtcdCluster.
+    var owner = Object.null
+    var memberImage = ""
+    var pullPolicy: String?
+}
+
+/// Everything from which a cluster's Pods and PVCs are planned.
+package struct ObjectState: Sendable {
+    /// The objects of one member. Nil means that an uncached read found none.
+    package struct Member: Sendable {
+        package var pod: PodView?
+        package var claim: ClaimView?
+        /// Its agent reports that no member process runs.
+        package var isIdle = false
+        /// Its container runs, but its agent stays silent or cannot read the volume.
+        package var isUnusable = false
+
+        package init(pod: PodView? = nil, claim: ClaimView? = nil) {
+            self.pod = pod
+            self.claim = claim
+        }
+    }
+
+    struct Work: Sendable {
+        var pod: PodView?
+        /// All work PVCs, trashed ones included.
+        var claims: [ClaimView] = []
+        /// A Secret or PVC that the spec names does not exist.
+        var lacksMount = false
+        var isNodeDown = false
+        var isReachable = false
+        /// Why its agent has been unreachable for `spec.healing.replaceAfter`.
+        var longAbsence: String?
+        var mayHoldSafetyBackup = true
+        /// The next Pod gets a `spec.pod` that the members have not proven.
+        var triesLatestSettings = false
+    }
+
+    package var record: ClusterRecord
+    package var now: Timestamp
+    /// By name. A member whose objects could not be read is left out, and nothing is done to it.
+    package var members: [String: Member] = [:]
+    var defaults = PodDefaults()
+    /// The cluster that a recovery or restore is about to build, whose only member is the seed.
+    var successor: ClusterRecord?
+    /// Nil if its objects could not be read.
+    var work: Work?
+    /// False while a new cluster lacks its Secret or Services.
+    var mayCreate = true
+    /// `RecordRevisions.latest`.
+    var revision: UInt64?
+
+    package init(_ record: ClusterRecord, at now: Timestamp) {
+        self.record = record
+        self.now = now
+    }
+}
+
+extension ClusterRecord {
+    /// A recovery needs its agents until it has been canceled.
+    var wantsNoPods: Bool { recovery == nil && (desired != .up || accepted.spec.replicas == 0) }
+
+    /// These may be voters before the record says so.
+    var promotableLearners: [Member] {
+        members.filter { !$0.isVoter && $0.hasLog && $0.departure == nil }
+    }
+
+    /// The record of the cluster that a recovery is building; its only member is the seed.
+    var clusterBeingBuilt: ClusterRecord? {
+        guard let recovery, recovery.phase == .building, let source = recovery.source else {
+            return nil
+        }
+        return successor(from: source)
+    }
+
+    /// The same before a survivor is chosen, which is enough to create the seed's Pod and PVC.
+    var likelySuccessor: ClusterRecord? {
+        guard let voter = voters.first(where: { $0.launch != nil }) else { return nil }
+        let guess = Recovery.Source(
+            survivor: voter.name,
+            lastTerm: 0,
+            lastIndex: 0,
+            undecided: 0,
+            token: token
+        )
+        return successor(from: recovery?.source ?? guess)
+    }
+
+    /// The members, and those that a recovery builds or retires.
+    var podNames: Set<String> {
+        var names = Set(members.map(\.name))
+        names.formUnion(recovery?.retiring ?? [])
+        if let seed = clusterBeingBuilt?.members.first { names.insert(seed.name) }
+        return names
+    }
+}

@@ -1,0 +1,116 @@
+import ClusterAPI
+package import KubernetesAPI
+
+/// What the runtime reads from a Pod.
+///
+/// Admission webhooks add and reorder containers and volumes, so ours are found by name.
+package struct PodView: Hashable, Sendable {
+    /// The status of one container.
+    struct Container: Hashable, Sendable {
+        let name: String
+        let isRunning: Bool
+        let restarts: Int64
+        /// Set while it is terminated.
+        let exit: Exit?
+        /// The exit before the current state.
+        let previousExit: Exit?
+        let waitingReason: String?
+        let waitingMessage: String?
+
+        var lastExit: Exit? { exit ?? previousExit }
+        var hasStarted: Bool { isRunning || lastExit != nil }
+    }
+
+    struct Exit: Hashable, Sendable {
+        let code: Int64
+        let reason: String?
+        /// The end of its output, on one line.
+        let output: String?
+        let time: String?
+
+        var isOutOfMemory: Bool { reason == "OOMKilled" }
+    }
+
+    static let containerName = "member"
+    static let volumeName = "data"
+
+    package let name: String
+    let uid: String
+    let labels: [String: String]
+    /// `PodTemplate.fingerprint` at its creation.
+    let fingerprint: String?
+    let hasOwner: Bool
+    let creationTime: Timestamp?
+    let isTerminating: Bool
+    /// The end of its grace period.
+    let deletionTime: Timestamp?
+    let nodeName: String?
+    let address: String?
+    let image: String?
+    let claimName: String?
+    let hasEnded: Bool
+    let isReady: Bool
+    /// Why it has ended, or was evicted.
+    let message: String?
+    let schedulingFailure: String?
+    let container: Container
+    let initContainers: [Container]
+
+    package init(_ pod: Object) {
+        let phase = pod["status", "phase"].stringValue
+        name = pod.name
+        uid = pod.uid
+        labels = pod.labels
+        fingerprint = pod.annotations[MetadataKey.template]
+        hasOwner = !pod["metadata", "ownerReferences"].items.isEmpty
+        creationTime = pod.creationTime
+        isTerminating = pod.isTerminating
+        deletionTime = pod["metadata", "deletionTimestamp"].stringValue.flatMap { Timestamp($0) }
+        nodeName = pod["spec", "nodeName"].stringValue
+        address = pod["status", "podIP"].stringValue
+        image = pod["spec", "containers"].item(named: Self.containerName)["image"].stringValue
+        let volume = pod["spec", "volumes"].item(named: Self.volumeName)
+        claimName = volume["persistentVolumeClaim", "claimName"].stringValue
+        hasEnded = phase == "Failed" || phase == "Succeeded"
+        isReady = !hasEnded && pod.condition("Ready")["status"].stringValue == "True"
+        message = pod["status", "message"].stringValue
+        schedulingFailure = pod.condition("PodScheduled")["message"].stringValue
+        container = Container(pod["status", "containerStatuses"].item(named: Self.containerName))
+        initContainers = pod["status", "initContainerStatuses"].items.map { Container($0) }
+    }
+
+    /// It is named after a member, unlike the work Pod or a user's copy of the labels.
+    var isMemberPod: Bool { labels[MetadataKey.member] == name }
+
+    /// As far as Kubernetes knows: only a serving voter passes its readiness probe.
+    var isServingVoter: Bool { isReady && labels[MetadataKey.voter] == "true" }
+}
+
+extension PodView.Container {
+    fileprivate init(_ status: Object) {
+        name = status["name"].stringValue ?? ""
+        isRunning = !status["state", "running"].isNull
+        restarts = status["restartCount"].intValue ?? 0
+        exit = PodView.Exit(status["state", "terminated"])
+        previousExit = PodView.Exit(status["lastState", "terminated"])
+        waitingReason = status["state", "waiting", "reason"].stringValue
+        waitingMessage = status["state", "waiting", "message"].stringValue
+    }
+}
+
+extension PodView.Exit {
+    fileprivate init?(_ state: Object) {
+        if state.isNull { return nil }
+        code = state["exitCode"].intValue ?? 0
+        reason = state["reason"].stringValue
+        let words = state["message"].stringValue?.split(whereSeparator: { $0.isWhitespace })
+        output = words?.joined(separator: " ")
+        time = state["finishedAt"].stringValue
+    }
+}
+
+extension Object {
+    fileprivate func item(named name: String) -> Object {
+        items.first { $0["name"].stringValue == name } ?? .null
+    }
+}

@@ -1,0 +1,122 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Planning
+import Synchronization
+
+/// Keeps the objects that a cluster's members share: the agents' Secret, the Services and the PDB.
+final class SharedObjects: Sendable {
+    private struct State {
+        var secret: AgentSecret?
+        /// By kind and name.
+        var ensured: [String: (object: Object, at: Duration)] = [:]
+        var failure: OperatorError?
+    }
+
+    /// How soon a deleted or edited object is repaired.
+    private static let repairInterval = Duration.seconds(60)
+
+    private let context: ClusterContext
+    private let reader: ObjectReader
+    private let state = Mutex(State())
+
+    init(_ context: ClusterContext) {
+        self.context = context
+        reader = ObjectReader(context: context)
+    }
+
+    /// Nil until it has been read.
+    var secret: AgentSecret? { state.withLock { $0.secret } }
+
+    /// Why one of them could not be ensured.
+    var failure: OperatorError? { state.withLock { $0.failure } }
+
+    /// Logs a failure once.
+    func noteFailure(_ error: OperatorError?, doing what: String) {
+        if let error, error != failure { context.warn("cannot \(what)", error) }
+        state.withLock { $0.failure = error }
+    }
+
+    /// - Parameter budget: Nil to leave the PDB alone.
+    func ensure(_ record: ClusterRecord, budget: Object?) async {
+        let objects = ClusterObjects(record, owner: context.owner)
+        var wanted: [(APIResource, Object)] = [(.secrets, objects.secret(data: [:]))]
+        if !record.accepted.spec.paused {
+            wanted.append((.services, objects.peerService))
+            wanted.append((.services, objects.clientService))
+        }
+        if let budget { wanted.append((.disruptionBudgets, budget)) }
+        let now = context.clocks.monotonicNow()
+        var first: OperatorError?
+        for (resource, object) in wanted {
+            let last = state.withLock { $0.ensured[Self.key(resource, object.name)] }
+            if let last, last.object == object, now - last.at < Self.repairInterval { continue }
+            do throws(OperatorError) {
+                if resource == .secrets {
+                    try await ensureSecret(record)
+                } else {
+                    try await apply(resource, object, record)
+                }
+                noteEnsured(resource, object)
+            } catch {
+                first = first ?? error
+            }
+        }
+        noteFailure(first, doing: "maintain the cluster's Secret, Services or PodDisruptionBudget")
+    }
+
+    func lastEnsured(_ resource: APIResource, _ name: String) -> Object? {
+        state.withLock { $0.ensured[Self.key(resource, name)]?.object }
+    }
+
+    func noteEnsured(_ resource: APIResource, _ object: Object) {
+        let now = context.clocks.monotonicNow()
+        state.withLock { $0.ensured[Self.key(resource, object.name)] = (object: object, at: now) }
+    }
+
+    private static func key(_ resource: APIResource, _ name: String) -> String {
+        "\(resource.kind)/\(name)"
+    }
+
+    private func apply(
+        _ resource: APIResource,
+        _ object: Object,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) {
+        // A forced apply would take over any object with this name.
+        let existing = try await reader.find(resource, object.name, record)
+        if existing?.isTerminating == true {
+            throw OperatorError(.state, "\(resource.kind) \(object.name) is terminating")
+        }
+        do throws(APIError) {
+            try await context.api.apply(resource, object)
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+    }
+
+    func ensureSecret(_ record: ClusterRecord) async throws(OperatorError) {
+        let objects = ClusterObjects(record, owner: context.owner)
+        var stored = try await reader.find(.secrets, objects.secretName, record)
+        if stored == nil, !record.accepted.spec.paused {
+            // Running agents trust only the CA that they started with.
+            let data: Object
+            if let secret {
+                data = secret.data
+            } else {
+                data = try AgentSecret.generate(for: context.name)
+            }
+            do throws(APIError) {
+                try await context.api.create(.secrets, objects.secret(data: data))
+            } catch {
+                guard error.isConflict else { throw OperatorError(.state, error.description) }
+            }
+            stored = try await reader.find(.secrets, objects.secretName, record)
+        }
+        guard let stored else {
+            throw OperatorError(.notFound, "Secret \(objects.secretName) does not exist")
+        }
+        let current = try AgentSecret(stored["data"], of: context.name)
+        state.withLock { $0.secret = current }
+    }
+}

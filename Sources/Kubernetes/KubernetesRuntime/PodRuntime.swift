@@ -1,0 +1,156 @@
+import AgentProtocol
+import ClusterAPI
+import Controller
+import KubernetesAPI
+package import Planning
+import Synchronization
+
+/// Runs each member of one cluster in a Pod of its own, on a PVC of its own.
+///
+/// It implements the controller's ports with the parts below, each of which owns its state.
+package final class PodRuntime: Runtime, Volumes {
+    let context: ClusterContext
+    let records: ConfigMapRecords
+    let reader: ObjectReader
+    let applier: ObjectApplier
+    let shared: SharedObjects
+    let agents: MemberAgents
+    let work: WorkPod
+    let evictions: EvictionHold
+    let rollbacks: RollbackGuard
+    let growth: ClaimGrowth
+    let trash: ClaimTrash
+    let secrets: SecretCache
+    let identity = Mutex(OperatorIdentity())
+    /// As the worker last passed it.
+    let record = Mutex<ClusterRecord?>(nil)
+
+    package init(context: ClusterContext, records: ConfigMapRecords) {
+        self.context = context
+        self.records = records
+        reader = ObjectReader(context: context)
+        applier = ObjectApplier(context: context, records: records)
+        shared = SharedObjects(context)
+        agents = MemberAgents(context, records: records, shared: shared)
+        work = WorkPod(context, records: records, shared: shared)
+        evictions = EvictionHold(context, shared: shared)
+        rollbacks = RollbackGuard(context, records: records, shared: shared, agents: agents)
+        growth = ClaimGrowth(context, events: records.publisher)
+        trash = ClaimTrash(context, applier: applier)
+        secrets = SecretCache(context)
+    }
+
+    var namespace: String { context.name.namespace }
+
+    func currentRecord() throws(OperatorError) -> ClusterRecord {
+        guard let record = record.withLock({ $0 }) else {
+            throw OperatorError(.state, "the cluster has no record yet", at: location)
+        }
+        return record
+    }
+
+    @discardableResult
+    func send(_ order: Order, to member: String) async throws(OperatorError) -> OrderResult {
+        try await agents.send(order, to: member, uid: currentRecord().uid)
+    }
+
+    func isReachable(_ member: String) -> Bool { agents[member].evidence.report != nil }
+
+    // MARK: - Upkeep
+
+    package func maintain(_ record: ClusterRecord) async {
+        guard await rollbacks.isCurrent(record) else { return }
+        self.record.withLock { $0 = record }
+        let successor = wantedSuccessor(of: record)
+        agents.forget(allBut: record.podNames.union(successor?.members.map(\.name) ?? []))
+        await shared.ensure(record, budget: evictions.budgetToEnsure(record))
+        await maintainPasswords(record)
+        if record.accepted.spec.paused { return }
+        let created = await maintainObjects(of: record, successor: successor)
+        if created.contains(where: { $0.createsClaim(for: record.workPodName) }) {
+            await maintainObjects(of: record, successor: successor)
+        }
+        await growth.grow(record)
+        // An agent that was unreachable has missed the changes since.
+        for error in await updateCopies(of: record) {
+            context.warn("cannot update a member's copy of the cluster record", error)
+        }
+    }
+
+    /// Reads, plans and applies once. A failure becomes the reason why its Pod is unreachable.
+    @discardableResult
+    private func maintainObjects(
+        of record: ClusterRecord,
+        successor: ClusterRecord?
+    ) async -> [ObjectAction] {
+        var state = objectState(of: record)
+        state.successor = successor
+        // A running cluster heals without its Services or PDB, but a new one does not start.
+        let blocker = shared.secret != nil && record.phase != .planned ? nil : shared.failure
+        state.mayCreate = blocker == nil
+        let wanted: [String] = (record.members + (successor?.members ?? [])).map(\.name)
+        var failures: [String: OperatorError] = [:]
+        for name in wanted + leftoverNames(of: record).subtracting(wanted).sorted() {
+            do throws(OperatorError) {
+                state.members[name] = try await readObjects(of: name, in: record)
+            } catch {
+                failures[name] = error
+            }
+        }
+        let workFailure: OperatorError?
+        (state.work, workFailure) = await work.readObjects(of: record)
+
+        let outcome = await applier.pursue(.upkeep, in: state)
+
+        failures.merge(outcome.failures) { first, _ in first }
+        let failure = failures.removeValue(forKey: record.workPodName) ?? blocker ?? workFailure
+        await work.noteUpkeep(outcome.applied, failure: failure, of: record)
+        for (name, error) in failures where error.description != agents[name].upkeepFailure {
+            context.warn("cannot maintain the Pod or PVC of \(name)", error)
+        }
+        for name in wanted {
+            let message = (failures[name] ?? blocker)?.description
+            agents.update(name) { $0.upkeepFailure = message }
+        }
+        return outcome.applied
+    }
+
+    /// The members that have a Pod or an unbound PVC, whether or not the record names them.
+    private func leftoverNames(of record: ClusterRecord) -> Set<String> {
+        let pods = reader.cachedPods(of: record).filter { $0.isMemberPod && !$0.isTerminating }
+        let claims = reader.cachedClaims(of: record).filter { $0.isUnbound && !$0.isTerminating }
+        return Set(pods.map(\.name)).union(claims.compactMap(\.member))
+    }
+
+    func objectState(of record: ClusterRecord) -> ObjectState {
+        var state = ObjectState(record, at: context.clocks.wallNow())
+        state.defaults = context.podDefaults
+        state.revision = records.revisions?.latest
+        return state
+    }
+
+    func readObjects(
+        of name: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> ObjectState.Member {
+        var found = ObjectState.Member()
+        found.pod = try await reader.pod(name, of: record)
+        found.claim = try await reader.claim(of: name, record)
+        if let claim = found.claim, claim.isUnbound, found.pod == nil {
+            // It may be deleted for having no data, which must not rest on the cache.
+            found.claim = try await reader.find(.claims, claim.name, record).map { ClaimView($0) }
+        }
+        let evidence = agents[name].evidence
+        if evidence.pod?.uid == found.pod?.uid {
+            found.isIdle = evidence.isIdle
+            found.isUnusable = evidence.isAgentUnusable
+        }
+        return found
+    }
+}
+
+extension ObjectAction {
+    func createsClaim(for pod: String) -> Bool {
+        if case .createClaim = change { owner == pod } else { false }
+    }
+}

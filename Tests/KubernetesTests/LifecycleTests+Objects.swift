@@ -1,0 +1,149 @@
+import ClusterAPI
+import Controller
+import Foundation
+import KubernetesAPI
+import KubernetesRuntime
+import Planning
+import Synchronization
+import TestKit
+import Testing
+
+extension LifecycleTests {
+    private var eventReasons: [String] {
+        server.all(.events).compactMap { $0["reason"].stringValue }
+    }
+
+    /// A cluster whose members run, with the image of `makeRuntime`.
+    private func launchedRecord() -> ClusterRecord {
+        var record = newRecord()
+        record.phase = .bootstrapped
+        for index in record.members.indices {
+            record.members[index].launched = true
+            record.members[index].launch = LaunchRecord(program: "a", sha256: "", arguments: [])
+        }
+        return record
+    }
+
+    /// db-0's Pod, with a running container.
+    private func runningPod(in record: ClusterRecord, isReady: Bool) -> PodView {
+        let template = PodTemplate(of: record.members[0], in: record, defaultImage: "a")
+        var pod = ClusterObjects(record, owner: [:]).pod(
+            of: "db-0",
+            template: template,
+            pullPolicy: nil
+        )
+        pod["status", "containerStatuses"] = [["name": "member", "state": ["running": [:]]]]
+        pod["status", "conditions"] = [["type": "Ready", "status": isReady ? "True" : "False"]]
+        return PodView(pod)
+    }
+
+    @Test func `only the applier deletes Pods and PVCs`() throws {
+        let root = "\(repositoryRoot())/Sources/Kubernetes/KubernetesRuntime"
+        var deleting: [String] = []
+        for file in try FileManager.default.subpathsOfDirectory(atPath: root).sorted() {
+            guard file.hasSuffix(".swift") else { continue }
+            let text = try String(contentsOfFile: "\(root)/\(file)", encoding: .utf8)
+            if text.contains(/api\s*\.delete\(|APIRequest\(\s*\.delete/) { deleting.append(file) }
+            guard file != "Objects/ObjectApplier.swift" else { continue }
+            #expect(!text.contains(/(create|delete)\(\s*\.(pods|claims)/), "\(file)")
+        }
+        // DataDeletion deletes a cluster's Secrets and record.
+        #expect(deleting == ["DataDeletion.swift", "Objects/ObjectApplier.swift"])
+    }
+
+    @Test func `a serving voter's Pod is deleted only in an admitted step`() async {
+        let view = runningPod(in: launchedRecord(), isReady: true)
+        server.put(.pods, ["metadata": ["name": "db-0"]])
+        let applier = ObjectApplier(context: makeContext(), records: makeRecords())
+        let deletion = [ObjectAction(.deletePod(view), for: "db-0", because: "a test")]
+        let refused = await applier.apply(deletion, for: .upkeep)
+        #expect(refused.failures["db-0"]?.code == .refused)
+        #expect(pod("db-0") != nil && eventReasons.isEmpty)
+        let admitted = await applier.apply(deletion, for: .start(member: "db-0"))
+        #expect(admitted.applied == deletion)
+        #expect(pod("db-0") == nil && eventReasons == ["PodDeleted"])
+    }
+
+    @Test func `creations and deletions are journaled`() async throws {
+        let records = makeRecords()
+        let runtime = makeRuntime(records)
+        var record = newRecord()
+        await runtime.maintain(record)
+        var unbound = claim(of: "db-2")
+        unbound["status", "phase"] = "Pending"
+        server.put(.claims, unbound)
+        record.members.removeLast()
+        await runtime.maintain(record)
+        await runtime.maintain(record)
+        let kinds: [String] = try await records.journal().suffix(4).compactMap { $0.kind }
+        #expect(kinds == ["CreateClaim", "CreatePod", "DeletePod", "DeleteClaim"])
+        #expect(server.all(.claims).map { $0.name } == ["db-0-u1", "db-1-u1"])
+    }
+
+    @Test func `a former member's PVC stays if it may have data`() async {
+        server.put(.claims, claim(of: "db-7"))
+        await makeRuntime(makeRecords()).maintain(launchedRecord())
+        #expect(server.all(.claims).map { $0.name } == ["db-7-u1"])
+    }
+
+    @Test(arguments: [true, false], [true, false])
+    func `upkeep replaces an outdated Pod only if its member cannot be started`(
+        isUnusable: Bool,
+        isReady: Bool
+    ) {
+        var state = ObjectState(launchedRecord(), at: Timestamp(seconds: 0))
+        let pod = runningPod(in: state.record, isReady: isReady)
+        state.members["db-0"] = ObjectState.Member(pod: pod, claim: ClaimView(claim(of: "db-0")))
+        state.members["db-0"]?.isUnusable = isUnusable
+        #expect(planObjects(state, for: .upkeep).isEmpty)
+        state.record.members[0].launch?.program = "b"
+        let expected: [ObjectAction.Change] = isUnusable && !isReady ? [.deletePod(pod)] : []
+        #expect(planObjects(state, for: .upkeep).map { $0.change } == expected)
+    }
+
+    @Test func `a work Pod survives a volume and a sidecar that admission puts first`() async throws
+    {
+        let record = recordWithStore()
+        let runtime = makeRuntime(makeRecords())
+        await runtime.maintain(record)
+        var admitted = try #require(pod("db-work"))
+        for list in ["volumes", "containers"] {
+            admitted["spec", list] = .list([["name": "injected"]] + admitted["spec", list].items)
+        }
+        server.put(.pods, admitted)
+        await runtime.maintain(record)
+        #expect(pod("db-work") == admitted)
+    }
+
+    @Test func `a Pod that is deleted again and again backs off, and says so`() async throws {
+        let record = recordWithStore()
+        let runtime = makeRuntime(makeRecords())
+        for number in 1...4 {
+            await runtime.maintain(record)
+            var admitted = try #require(pod("db-work"))
+            admitted["metadata", "uid"] = .string("pod-\(number)")
+            admitted["metadata", "annotations"] = .null
+            server.put(.pods, admitted)
+            await runtime.maintain(record)
+            #expect((pod("db-work") == nil) == (number < 4))
+        }
+        try await runtime.refresh()
+        let absence = await WorkPodBackups(runtime).absence()
+        #expect(absence?.message.contains("deleted 3 times in a row") == true)
+    }
+
+    @Test func `a user's rules that keep members apart ignore the work Pod`() async throws {
+        var record = newRecord()
+        let rule: Object = ["labelSelector": ["matchLabels": ["app": "db"]], "topologyKey": "host"]
+        let required = "requiredDuringSchedulingIgnoredDuringExecution"
+        let affinity: Object = ["podAntiAffinity": .map([required: [rule]])]
+        record.applied.spec.pod.affinity = affinity.tree
+        await makeRuntime(makeRecords()).maintain(record)
+        let rules = try #require(pod("db-0"))["spec", "affinity", "podAntiAffinity", required]
+        let selector = rules.items[0]["labelSelector"]
+        let other: Object = [
+            "key": "etcd-operator.dev/role", "operator": "NotIn", "values": ["work"],
+        ]
+        #expect(selector == ["matchLabels": ["app": "db"], "matchExpressions": [other]])
+    }
+}
