@@ -11,6 +11,9 @@ struct ScenarioFailure: Error, CustomStringConvertible {
 
 /// A namespace of the Kubernetes cluster that `KUBECONFIG` names, driven through kubectl.
 struct ScenarioNamespace: Sendable {
+    /// Namespaces get the quota, the injected containers and the user IDs of .ci/kube-lab-services.
+    static let isStrict = environment("E2E_STRICT") != nil
+
     let name: String
 
     /// Runs a program by path or from `PATH` and returns its output. Throws if it fails.
@@ -35,7 +38,9 @@ struct ScenarioNamespace: Sendable {
             kind: Namespace
             metadata:
               name: \(name)
-              labels: {pod-security.kubernetes.io/enforce: restricted}
+              labels:
+                pod-security.kubernetes.io/enforce: restricted
+                \(Self.isStrict ? "kube-lab/strict: 'true'" : "")
             """
         )
     }
@@ -76,7 +81,7 @@ struct ScenarioPod: Equatable, Sendable {
 
     static let template = """
         {range .items[*]}{.metadata.name},{.metadata.uid},{.spec.nodeName},\
-        {.status.containerStatuses[*].containerID},\
+        {.status.containerStatuses[?(@.name!="injected-sidecar")].containerID},\
         {.status.conditions[?(@.type=="Ready")].status},{.metadata.deletionTimestamp}{"\\n"}{end}
         """
 

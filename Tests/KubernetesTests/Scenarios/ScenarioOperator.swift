@@ -16,13 +16,16 @@ enum ScenarioOperator {
             throw ScenarioFailure("the image \(image) has no tag; use NAME:TAG")
         }
         try await namespace.create()
-        let arguments: [String] = [
+        var arguments: [String] = [
             "upgrade", "--install", "etcd-operator", "\(checkout)/Charts/etcd-operator",
             "--namespace=\(namespace.name)", "--wait", "--timeout=2m",
             "--set-string=image.repository=\(image[..<colon])",
             "--set-string=image.tag=\(image[colon...].dropFirst())",
             "--set-string=podAnnotations.marker=\(marker)",
         ]
+        if ScenarioNamespace.isStrict {
+            arguments += ["runAsUser", "runAsGroup"].map { "--set=podSecurityContext.\($0)=null" }
+        }
         try await ScenarioNamespace.run("helm", arguments + options)
     }
 
