@@ -183,7 +183,7 @@ let kubernetes: [Target] = [
             "PlainText", "Planning", "StateFiles",
         ]
     ),
-    .target(name: "AgentServer", dependencies: ["CTLS"]),
+    .target(name: "AgentServer", dependencies: ["TLS", nioCore, nioPosix, nioHTTP1]),
 ]
 
 /// General-purpose code that knows nothing of the operator or the member.

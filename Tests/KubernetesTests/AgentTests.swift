@@ -313,7 +313,7 @@ struct AgentFixture: Sendable {
             authority: authority.certificate,
             certificate: own.certificate,
             key: own.key,
-            handler: { path, body in await pod.agent.respond(to: path, body: body) }
+            handler: { path, body in await pod.agent.endpoint.respond(to: path, body: body) }
         )
         defer { server.stop() }
         let client = AgentClient(

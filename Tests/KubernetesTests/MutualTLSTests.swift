@@ -1,5 +1,7 @@
 import AgentServer
 import HTTPClient
+import NIOCore
+import NIOPosix
 import PKI
 import Synchronization
 import Testing
@@ -92,6 +94,21 @@ import Testing
         #expect(throws: ListenError.self) {
             _ = try ProbeServer(host: "127.0.0.1", port: server.port, checks: [:])
         }
+    }
+
+    @Test func `idle connections do not lock out the operator`() async throws {
+        let echo = try TLSEchoServer()
+        defer { echo.server.stop() }
+        let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+        var idle: [any Channel] = []
+        for _ in 0..<70 {
+            idle.append(
+                try await bootstrap.connect(host: "127.0.0.1", port: echo.server.port).get()
+            )
+        }
+        let client = echo.client(try echo.authority.issue(name: "operator", usage: .client))
+        #expect(try await client.send(HTTPRequest(.post, echo.url())).status == 201)
+        for channel in idle { channel.close(promise: nil) }
     }
 
     /// Nil if the POST got any response.

@@ -1,9 +1,16 @@
+#include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <stdio.h>
 
 #include "internal.h"
 
 static _Thread_local char message[256];
+
+/// OpenSSL's exit handler would free its state under threads that still serve connections. Only
+/// the process's first call into OpenSSL can disable it, and that call may be libcurl's.
+__attribute__((constructor)) static void disable_exit_handler(void) {
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+}
 
 const char *ctls_error(void) { return message; }
 

@@ -1,11 +1,9 @@
 package import AgentProtocol
-import AgentServer
 import Controller
 import DiskIO
 package import Logging
 import Machine
 import Planning
-import StateFiles
 import Synchronization
 import SystemClock
 
@@ -47,26 +45,13 @@ package final class AgentDaemon: Sendable {
     ///
     /// - Parameter certificates: A directory with ca.crt, tls.crt and tls.key.
     package func run(certificates: String, until termination: () async -> Void) async throws {
-        let agent = self.agent
-        let report: @Sendable (String) -> Void = { agent.logger.warning("\($0)") }
-        let server = try MutualTLSServer(
-            port: AgentClient.port,
-            authority: Self.text(of: certificates + "/ca.crt"),
-            certificate: Self.text(of: certificates + "/tls.crt"),
-            key: Self.text(of: certificates + "/tls.key"),
-            onError: report
-        ) { path, body in
-            await agent.respond(to: path, body: body)
-        }
-        defer { server.stop() }
-        let isLive: @Sendable () -> Bool = { true }
         let isServing: @Sendable () -> Bool = { self.isReady.withLock { $0 } }
-        let probes = try ProbeServer(
-            port: AgentClient.probePort,
-            onError: report,
-            checks: ["/livez": isLive, "/readyz": isServing]
-        )
-        defer { probes.stop() }
+        try await agent.endpoint.serve(certificates: certificates, isReady: isServing) {
+            try await work(until: termination)
+        }
+    }
+
+    private func work(until termination: () async -> Void) async throws {
         // Not child tasks: a DNS lookup cannot be canceled, and must not delay the exit.
         let log = Task { await OwnThread.run { await self.copyLog() } }
         let others = [
@@ -75,19 +60,11 @@ package final class AgentDaemon: Sendable {
             Task { await OwnThread.run { await self.resolveName() } },
         ]
         defer { for task in others { task.cancel() } }
-        agent.logger.info("the agent of \(agent.identity.member) is waiting for orders")
         await termination()
         try agent.shutDown()
         while agent.isRunning { try await Task.sleep(for: .milliseconds(20)) }
         log.cancel()
         await log.value
-    }
-
-    static func text(of path: String) throws(OperatorError) -> String {
-        let bytes = try onDisk { () throws(DiskError) in
-            try FileDisk().read(path, maxSize: 1 << 20)
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 
     /// Returns false if the task was canceled.

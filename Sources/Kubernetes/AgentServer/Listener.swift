@@ -1,124 +1,112 @@
-import CTLS
-import Dispatch
 import Glibc
+import NIOCore
+import NIOHTTP1
+import NIOPosix
 import Synchronization
+import TLS
 
 /// Why a server cannot start.
 package struct ListenError: Error, Sendable, CustomStringConvertible {
     package let description: String
 }
 
-/// Accepts TCP connections and serves each on its own thread.
+/// Accepts HTTP/1 connections for one service.
 final class Listener: Sendable {
-    private struct Client {
-        let descriptor: Int32
-        var isAuthenticated = false
-    }
-
-    private struct State {
-        var isStopped = false
-        /// Oldest first. A client is removed before its descriptor is closed and can be reused.
-        var clients: [Client] = []
-    }
-
-    private static let connectionLimit = 64
+    /// Nothing else runs on it, so probes are answered however busy the process is.
+    private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
     let port: Int
-    private let descriptor: Int32
-    private let state = Mutex(State())
+    private let channel: any Channel
+    private let clients: Clients
 
-    init(host: String?, port: Int) throws(ListenError) {
-        let address: String = host ?? ""
+    /// - Parameter host: A numeric address; nil for every IPv4 and IPv6 address.
+    init(
+        host: String?,
+        port: Int,
+        tls: TLSContext?,
+        service: Service,
+        onError: @escaping @Sendable (String) -> Void
+    ) throws(ListenError) {
         let action = "cannot listen on \(host ?? "*"):\(port)"
-        guard let number = UInt16(exactly: port) else {
+        guard UInt16(exactly: port) != nil else {
             throw ListenError(description: "\(action): the port must be between 0 and 65535")
         }
-        let descriptor = unsafe ctls_listen(address, number)
-        guard descriptor >= 0 else { throw ListenError(description: "\(action): \(lastError())") }
-        self.descriptor = descriptor
-        self.port = Int(ctls_port(descriptor))
-    }
-
-    /// With a context, `serve` gets only connections whose client is authenticated.
-    func start(
-        context: TLSContext?,
-        onError: @escaping @Sendable (String) -> Void,
-        serve: @escaping @Sendable (Connection) -> Void
-    ) {
-        // A new serial queue gets a thread however many others are blocked.
-        DispatchQueue(label: "listener").async { [self] in
-            while !isStopped {
-                let client = ctls_accept(descriptor)
-                if client < 0 {
-                    if !isStopped { onError("cannot accept on port \(port): \(lastError())") }
-                } else if admit(client) {
-                    DispatchQueue(label: "connection").async { [self] in
-                        run(client, context, onError, serve)
-                        release(client)
-                    }
-                } else {
-                    _ = close(client)
-                    if !isStopped { onError("port \(port) has too many connections") }
+        let clients = Clients()
+        let bootstrap = ServerBootstrap(group: Self.loop)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .childChannelInitializer { channel in
+                guard clients.admit(channel) else {
+                    onError("port \(port) has too many connections")
+                    return channel.close()
+                }
+                return channel.eventLoop.makeCompletedFuture {
+                    let pipeline = channel.pipeline.syncOperations
+                    if let tls { try pipeline.addHandler(TLSHandler(server: tls)) }
+                    try pipeline.configureHTTPServerPipeline()
+                    let handler = RequestHandler(
+                        service,
+                        onHandshake: { clients.markAuthenticated(channel) },
+                        onError: { onError("port \(port): \($0)") }
+                    )
+                    try pipeline.addHandler(handler)
                 }
             }
-            _ = close(descriptor)
+        func bind(_ address: String) throws -> any Channel {
+            do {
+                return try bootstrap.bind(to: SocketAddress(ipAddress: address, port: port)).wait()
+            } catch let error as IOError where address == "::" && error.errnoCode == EAFNOSUPPORT {
+                return try bind("0.0.0.0")
+            }
         }
+        do {
+            channel = try bind(host ?? "::")
+        } catch {
+            throw ListenError(description: "\(action): \(error)")
+        }
+        self.clients = clients
+        self.port = channel.localAddress?.port ?? port
     }
 
     func stop() {
-        state.withLock { state in
-            guard !state.isStopped else { return }
-            state.isStopped = true
-            ctls_interrupt(descriptor)
-            for client in state.clients { ctls_interrupt(client.descriptor) }
-        }
+        channel.close(promise: nil)
+        channel.closeFuture.whenComplete { [clients] _ in clients.closeAll() }
     }
+}
 
-    private var isStopped: Bool { state.withLock { $0.isStopped } }
+/// The open connections of one listener.
+private final class Clients: Sendable {
+    private static let limit = 64
+
+    /// Oldest first.
+    private let all = Mutex<[(channel: any Channel, isAuthenticated: Bool)]>([])
 
     /// At the limit the oldest unauthenticated client is dropped, so that idle connections cannot
     /// lock out the operator or fail a liveness probe.
-    private func admit(_ client: Int32) -> Bool {
-        state.withLock { state -> Bool in
-            guard !state.isStopped else { return false }
-            if state.clients.count >= Listener.connectionLimit {
-                let oldest = state.clients.firstIndex { !$0.isAuthenticated }
-                guard let oldest else { return false }
-                ctls_interrupt(state.clients.remove(at: oldest).descriptor)
-            }
-            state.clients.append(Client(descriptor: client))
-            return true
+    func admit(_ channel: any Channel) -> Bool {
+        let known = all.withLock { $0 }
+        if known.count >= Self.limit {
+            guard let oldest = known.first(where: { !$0.isAuthenticated }) else { return false }
+            remove(oldest.channel)
+            oldest.channel.close(promise: nil)
+        }
+        all.withLock { $0.append((channel, false)) }
+        channel.closeFuture.whenComplete { _ in self.remove(channel) }
+        return true
+    }
+
+    func markAuthenticated(_ channel: any Channel) {
+        all.withLock { clients in
+            guard let index = clients.firstIndex(where: { $0.channel === channel }) else { return }
+            clients[index].isAuthenticated = true
         }
     }
 
-    private func run(
-        _ client: Int32,
-        _ context: TLSContext?,
-        _ onError: (String) -> Void,
-        _ serve: (Connection) -> Void
-    ) {
-        guard let connection = Connection(descriptor: client, context: context) else {
-            return onError("cannot serve a client on port \(port): \(lastError())")
-        }
-        if context != nil {
-            connection.setDeadline(seconds: 10)
-            guard connection.handshake() else {
-                return onError("TLS handshake on port \(port) failed: \(lastError())")
-            }
-            markAuthenticated(client)
-        }
-        serve(connection)
+    func closeAll() {
+        for client in all.withLock({ $0 }) { client.channel.close(promise: nil) }
     }
 
-    private func markAuthenticated(_ client: Int32) {
-        state.withLock { state in
-            let index = state.clients.firstIndex { $0.descriptor == client }
-            if let index { state.clients[index].isAuthenticated = true }
-        }
-    }
-
-    private func release(_ client: Int32) {
-        state.withLock { state in state.clients.removeAll { $0.descriptor == client } }
-        _ = close(client)
+    private func remove(_ channel: any Channel) {
+        all.withLock { clients in clients.removeAll { $0.channel === channel } }
     }
 }

@@ -1,0 +1,110 @@
+import AgentProtocol
+import AgentServer
+import Controller
+import DiskIO
+import Logging
+import StateFiles
+import Synchronization
+
+/// Serves a member's or a work Pod's agent to the operator and the kubelet.
+package struct AgentEndpoint: Sendable {
+    let pod: String
+    let logger: Logger
+    /// Returns nil if the agent does not serve the path.
+    let route:
+        @Sendable (_ path: String, _ body: [UInt8]) async throws -> (any Encodable & Sendable)?
+
+    /// Listens until `body` returns.
+    ///
+    /// - Parameter certificates: A directory with ca.crt, tls.crt and tls.key.
+    func serve(
+        certificates: String,
+        isReady: @escaping @Sendable () -> Bool,
+        during body: () async throws -> Void
+    ) async throws {
+        let report: @Sendable (String) -> Void = { logger.warning("\($0)") }
+        let server = try MutualTLSServer(
+            port: AgentClient.port,
+            authority: Self.text(of: certificates + "/ca.crt"),
+            certificate: Self.text(of: certificates + "/tls.crt"),
+            key: Self.text(of: certificates + "/tls.key"),
+            onError: report
+        ) { path, body in
+            await respond(to: path, body: body)
+        }
+        defer { server.stop() }
+        let isLive: @Sendable () -> Bool = { true }
+        let probes = try ProbeServer(
+            port: AgentClient.probePort,
+            onError: report,
+            checks: ["/livez": isLive, "/readyz": isReady]
+        )
+        defer { probes.stop() }
+        logger.info("the agent of \(pod) is waiting for orders")
+        try await body()
+    }
+
+    /// Responds on a thread of its own, so that a long order or a hung volume delays nothing else.
+    package func respond(to path: String, body: [UInt8]) async -> (status: Int, body: [UInt8]) {
+        let response = Mutex<(status: Int, body: [UInt8])>((500, []))
+        await OwnThread.run {
+            let outcome = await handle(path, body)
+            response.withLock { $0 = outcome }
+        }
+        return response.withLock { $0 }
+    }
+
+    private func handle(_ path: String, _ body: [UInt8]) async -> (status: Int, body: [UInt8]) {
+        do {
+            guard let result = try await route(path, body) else {
+                throw OperatorError(.notFound, "the agent of \(pod) does not serve \(path)")
+            }
+            return (200, JSON.encode(result, pretty: false))
+        } catch {
+            let undecodable = OperatorError(
+                .usage,
+                "the agent of \(pod) cannot decode the request: \(error)",
+                remedy: "it may be older than the operator"
+            )
+            let failure = (error as? OperatorError) ?? undecodable
+            return (AgentRequest.failureStatus, JSON.encode(failure, pretty: false))
+        }
+    }
+
+    private static func text(of path: String) throws(OperatorError) -> String {
+        let bytes = try onDisk { () throws(DiskError) in
+            try FileDisk().read(path, maxSize: 1 << 20)
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}
+
+extension MemberAgent {
+    package var endpoint: AgentEndpoint {
+        AgentEndpoint(pod: identity.member, logger: logger) { [self] path, body in
+            switch path {
+            case AgentRequest.observePath:
+                return try await observe(JSON.decode(AgentRequest.Observe.self, from: body))
+            case AgentRequest.orderPath:
+                return try await execute(JSON.decode(AgentRequest.Execute.self, from: body))
+            case AgentRequest.tracePath:
+                return try trace(for: JSON.decode(AgentRequest.Recipient.self, from: body))
+            default: return nil
+            }
+        }
+    }
+}
+
+extension WorkAgent {
+    package var endpoint: AgentEndpoint {
+        AgentEndpoint(pod: identity.member, logger: logger) { [self] path, body in
+            switch path {
+            case AgentRequest.observeWorkPath:
+                return try observe(JSON.decode(AgentRequest.ObserveWork.self, from: body))
+            case AgentRequest.workOrderPath:
+                return try await execute(JSON.decode(AgentRequest.ExecuteWork.self, from: body))
+            default: return nil
+            }
+        }
+    }
+}
