@@ -107,6 +107,10 @@ struct ScenarioCluster: Sendable {
         try await namespace.get(Self.object, template)
     }
 
+    func eventReasons() async throws -> [String] {
+        try await namespace.get("events", "{.items[*].reason}").components(separatedBy: " ")
+    }
+
     /// The members' Pods.
     func pods() async throws -> [ScenarioPod] {
         try await namespace.pods(Self.selector + ",etcd-operator.dev/member")

@@ -64,6 +64,48 @@ extension ScenarioTests {
         }
     }
 
+    @Test(.allScenarios, .kubeLab) func `a recovery outlasts an API server outage`() async throws {
+        let command = try #require(environment("KUBE_LAB_COMMAND"))
+        try await ScenarioCluster.run("resume") { cluster in
+            try await cluster.patch(#"{"healing":{"quorumLoss":{"after":"5s"}}}"#)
+            let victims = try await cluster.followers()
+            try await cluster.step("lose a majority, and then the API server") {
+                try await cluster.destroyVolumes(of: victims)
+                try await pollKubernetes("the recovery has begun") {
+                    try await cluster.eventReasons().contains("RecoveryBegun")
+                }
+                try await ScenarioNamespace.run(command, ["stop-apiserver"])
+                try await ScenarioNamespace.run(command, ["start-apiserver"])
+                try await pollKubernetes("the cluster is rebuilt", within: .seconds(180)) {
+                    try await cluster.get("{.status.incarnation}") == "2"
+                }
+                try await cluster.waitUntilReady(without: victims)
+            }
+            try #require(try await !cluster.eventReasons().contains("RecoveryCancelled"))
+        }
+    }
+
+    @Test(.allScenarios, .kubeLab) func `a cluster heals while DNS is slow`() async throws {
+        let command = try #require(environment("KUBE_LAB_COMMAND"))
+        try await ScenarioCluster.run("dns") { cluster in
+            try await ScenarioNamespace.run(command, ["slow-dns", "on"])
+            var failure: (any Error)?
+            do {
+                try await cluster.step("delete the leader's Pod") {
+                    try await deleteLeader(cluster)
+                }
+                try await cluster.step("delete a PVC and its Pod") {
+                    let victims = Array(try await cluster.followers().prefix(1))
+                    try await replaceVolumes(of: victims, in: cluster)
+                }
+            } catch {
+                failure = error
+            }
+            try await ScenarioNamespace.run(command, ["slow-dns", "off"])
+            if let failure { throw failure }
+        }
+    }
+
     /// Two members whose nodes neither the writer nor the leading operator needs.
     private func chooseMajority(of cluster: ScenarioCluster) async throws -> [ScenarioPod] {
         // The lab routes the writer's connections through node1.
