@@ -1206,7 +1206,7 @@ spec:
                 x-kubernetes-list-type: atomic
               conditions:
                 type: array
-                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed, AuthenticationEnforced, CertificatesValid.'
+                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed, AuthenticationEnforced, CertificatesValid, Reconciling, Stalled.'
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
