@@ -76,6 +76,10 @@ import Testing
             // A sole voter elects itself, so this probe is more likely wrong than the member.
             #expect(plan(seen).steps.isEmpty)
             seen = seen.hanging(0, for: .seconds(60)).with(0) { $0.silentSince = .seconds(940) }
+        } else {
+            // The other member may only be in an election.
+            #expect(plan(seen).steps.isEmpty)
+            seen = seen.hanging(0, for: .seconds(60)).with(0) { $0.probe = Probe(.noLeader) }
         }
         #expect(plan(seen).steps.map(\.kind) == ["RollBackMember"])
     }

@@ -74,7 +74,7 @@ import Testing
             return plan(seen).steps.map(\.kind)
         }
         #expect(next(after: .seconds(29)).isEmpty)
-        #expect(next(after: .seconds(30)) == ["RollBack"])
+        #expect(next(after: .seconds(30)) == ["RollBackMember"])
     }
 
     @Test(arguments: [Absence.Cause.outOfMemory, .podCannotRun, nil])

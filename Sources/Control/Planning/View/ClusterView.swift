@@ -74,12 +74,12 @@ package struct ClusterView: Sendable {
     }
 
     /// One or two members have no quorum to vouch for the operator's probes, so other evidence is
-    /// needed that this one is at fault: it is reachable and silent, or both report no leader.
+    /// needed that this one is at fault: it is reachable and silent, or both have long reported
+    /// no leader.
     func keepsSmallClusterDown(_ member: MemberView) -> Bool {
         guard !VoterSet.toleratesFailure(members.count), seen.serving.isEmpty,
             member.health == .unresponsive
         else { return false }
-        return member.observed.silentSince != nil
-            || members.count { $0.probe.verdict == .noLeader } == 2
+        return member.observed.silentSince != nil || members.count(where: \.isLeaderless) == 2
     }
 }
