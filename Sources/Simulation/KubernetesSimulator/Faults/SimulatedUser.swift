@@ -78,7 +78,8 @@ final class SimulatedUser {
     private func declareLostMembers(of record: ClusterRecord) {
         for member in record.members where member.launched {
             guard let id = member.id?.description, !lostMembers.contains(id),
-                let volume = world.volume(of: member.name), isLost(volume)
+                let volume = world.volume(of: member.name),
+                isLost(volume) || isReportedBlank(volume)
             else { continue }
             world.note(.ask, "the user declares \(member.name) (\(id)) lost")
             world.stage.count(.memberDeclaredLost)
@@ -89,6 +90,13 @@ final class SimulatedUser {
                 object["metadata", "annotations", Self.lostMembersKey] = listed
             }
         }
+    }
+
+    /// A rolled-back record has given a new PVC to a member that had run on another.
+    private func isReportedBlank(_ volume: SimulatedVolume) -> Bool {
+        let message = world.status?.members.first { $0.name == volume.member }?.message ?? ""
+        return message.hasPrefix("its volume is blank") && volume.readLog() == nil
+            && world.container(of: volume.member)?.memberProcess == nil
     }
 
     /// Its member can never run again.
