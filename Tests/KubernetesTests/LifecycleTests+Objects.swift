@@ -132,6 +132,28 @@ extension LifecycleTests {
         #expect(absence?.message.contains("deleted 3 times in a row") == true)
     }
 
+    @Test func `the kubelet shares a volume's files while its user changes, and back`() {
+        func policy(_ record: ClusterRecord) -> String? {
+            let template = PodTemplate(of: record.members[0], in: record, defaultImage: "a")
+            let pod = ClusterObjects(record, owner: [:]).pod(
+                of: "db-0",
+                template: template,
+                pullPolicy: nil
+            )
+            return pod["spec", "securityContext", "fsGroupChangePolicy"].stringValue
+        }
+        var record = launchedRecord()
+        #expect(policy(record) == "OnRootMismatch")
+        var edited = record.members[0].launch
+        edited?.pod = ClusterSpec.Pod()
+        edited?.pod?.securityContext = Object.map(["runAsUser": 1002]).tree
+        record.members[0].next = edited
+        #expect(policy(record) == "Always")
+        record.members[0].takeNextLaunch()
+        record.members[0].next = record.members[0].lastGood
+        #expect(policy(record) == "Always")
+    }
+
     @Test func `a user's rules that keep members apart ignore the work Pod`() async throws {
         var record = newRecord()
         let rule: Object = ["labelSelector": ["matchLabels": ["app": "db"]], "topologyKey": "host"]

@@ -30,7 +30,7 @@ import Testing
     @Test func `a member whose name does not resolve is neither restarted nor replaced`() {
         let seen = Orders.healthy().hanging(2, for: .seconds(900), restarted: true)
         let plan = plan(seen.with(2) { $0.isNameResolved = false }.verified)
-        #expect(plan.steps.isEmpty && plan.blockedBy == .nameUnresolved)
+        #expect(plan.steps.isEmpty && plan.notes.map(\.reason) == [.nameUnresolved])
     }
 
     @Test func `a recovery outlasts an API outage, but not a withdrawn loss`() {
@@ -73,8 +73,21 @@ import Testing
             }
             return plan(seen).steps.map(\.kind)
         }
-        #expect(next(after: .seconds(29)).isEmpty)
-        #expect(next(after: .seconds(30)) == ["RollBackMember"])
+        #expect(next(after: .seconds(59)).isEmpty)
+        #expect(next(after: .seconds(60)) == ["RollBackMember"])
+    }
+
+    @Test(arguments: [true, false])
+    func `a disk error is blamed on an update only if that changes the Pod`(changesPod: Bool) {
+        var cluster = DryRun()
+        cluster.edit { spec in
+            spec.settings.snapshotCount = 77
+            if changesPod { spec.pod.labels = ["user": "other"] }
+        }
+        while cluster.record.members[2].lastGood == nil { _ = cluster.turn() }
+        var seen = cluster.seen
+        for _ in 0..<4 { seen = seen.ended(2, .diskFailure("permission denied"), served: false) }
+        #expect(plan(seen).steps.map(\.kind).contains("RollBackMember") == changesPod)
     }
 
     @Test(arguments: [Absence.Cause.outOfMemory, .podCannotRun, nil])

@@ -3,8 +3,8 @@ import NIOHTTP1
 
 /// Serves the kubelet's probes in plaintext: GET returns 200 if the path's check passes, else 503.
 ///
-/// The server runs on a thread of its own from `init` until `stop`, so it responds even while Swift's
-/// cooperative threads are busy.
+/// The server runs on a thread of its own from `init` until `stop`, so it responds even while
+/// Swift's cooperative threads are busy.
 package final class ProbeServer: Sendable {
     /// The port that the server listens on, which the system chooses if `init` was given 0.
     package let port: Int

@@ -100,20 +100,26 @@ extension ClusterView {
     ) -> String? {
         let exits = member.observed.exits
         // The streak includes the planned stop before the update.
-        guard let cause = exits.last?.cause, let limit = cause.failureLimit(isJoining: isJoining),
-            exits.streak > (timedOut ? 0 : limit)
-        else { return nil }
+        guard let cause = exits.last?.cause else { return nil }
+        var limit = cause.failureLimit(isJoining: isJoining)
+        // Another user may not open the files.
+        if case .diskFailure = cause, member.hasNewPod { limit = 2 }
+        guard let limit, exits.streak > (timedOut ? 0 : limit) else { return nil }
         return "failed with the new configuration: it \(cause)"
     }
 }
 
 extension MemberView {
+    /// Its update changes `spec.pod`.
+    fileprivate var hasNewPod: Bool {
+        (record.next ?? record.launch)?.pod != (record.lastGood ?? record.launch)?.pod
+    }
+
     /// Why its volume cannot be read after an update of its Pod, as when that has another user.
     fileprivate var unreadableInNewPod: String? {
-        guard case .unknown(let why) = directory, observed.process == .none,
-            let new = record.next ?? record.launch, let old = record.lastGood ?? record.launch,
-            new.pod != old.pod
-        else { return nil }
+        guard case .unknown(let why) = directory, observed.process == .none, hasNewPod else {
+            return nil
+        }
         return why
     }
 

@@ -138,6 +138,10 @@ package struct ClusterObjects: Sendable {
         spec["enableServiceLinks"] = false
         spec["automountServiceAccountToken"] = false
         spec["securityContext"] = securityContext(settings)
+        if mayChangeUser(of: member) {
+            // The kubelet then opens the previous user's files to the group.
+            spec["securityContext", "fsGroupChangePolicy"] = "Always"
+        }
         if let etcd = template.images.etcd { etcd.install(in: &spec) }
         pod["spec"] = spec
         return pod
@@ -213,6 +217,21 @@ package struct ClusterObjects: Sendable {
             "seccompProfile": ["type": "RuntimeDefault"],
         ]
         return .map(defaults.merging(context.fields) { $1 })
+    }
+
+    /// Whether the volume may have files of another user, from before an edit or a rollback.
+    private func mayChangeUser(of name: String) -> Bool {
+        // No record says which settings the previous work Pod had.
+        if name == record.workPodName { return record.applied.spec.pod.securityContext != nil }
+        let member = record.member(name)
+        let launches: [LaunchRecord] = [member?.launch, member?.next, member?.lastGood].compactMap {
+            $0
+        }
+        let specs: [EtcdCluster] = [record.applied, record.rollout?.target].compactMap { $0 }
+        let contexts: [Object?] =
+            launches.map { $0.pod?.securityContext.map { Object($0) } }
+            + specs.map { $0.spec.pod.securityContext.map { Object($0) } }
+        return Set(contexts).count > 1
     }
 
     /// The Pod for a platform that assigns user IDs itself; nil if the Pod's are not our default.
