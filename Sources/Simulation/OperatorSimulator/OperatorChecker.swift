@@ -302,6 +302,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             if isHealthy && record.accepted.spec.replicas < 3 || !world.isServing(replica.id) {
                 return
             }
+            // Both falsely report no leader, which the operator cannot tell from an outage.
+            if voters.count == 2, run.said.isEmpty, world.lies.count == 2 { return }
         }
         weakens(replica.id, run, leaving: voters.subtracting([replica.id]), of: voters.count)
     }

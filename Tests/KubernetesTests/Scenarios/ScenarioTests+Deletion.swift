@@ -32,7 +32,7 @@ extension ScenarioTests {
         try await ScenarioCluster.run("delete") { cluster in
             let namespace = cluster.namespace
             try await cluster.patch(#"{"deletionPolicy":"Delete"}"#)
-            // Deletions within 30 s of each other count as an accident, such as the last scenario's.
+            // Within 30 s of the last scenario's, this deletion would count as an accident.
             try await Task.sleep(for: .seconds(45))
             try await namespace.kubectl("delete", ScenarioCluster.object)
             try await pollKubernetes("the deletion is announced") {

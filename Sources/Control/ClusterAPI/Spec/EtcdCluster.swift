@@ -99,7 +99,7 @@ package struct Metadata: Hashable, Sendable {
     package var clusterName: ClusterName { ClusterName(namespace: namespace, name: name) }
 
     /// The generation that users know this spec by. An API server also counts rejected edits, and
-    /// starts over for a resource that is applied again, so its number can differ from `generation`.
+    /// starts over for a resource that is applied again, so this can differ from `generation`.
     package var shownGeneration: Int64 {
         get { annotations[Self.shownGenerationKey].flatMap { Int64($0) } ?? generation }
         set { annotations[Self.shownGenerationKey] = String(newValue) }
