@@ -67,7 +67,7 @@ import Testing
         var evidence = launched()
         #expect(absence(evidence) != nil)
         evidence.lastNode = NodeView(node(ready: false))
-        #expect(absence(evidence) != nil)
+        #expect(absence(evidence)?.cause == .unconfirmed)
         evidence.lastNode = NodeView(node(ready: true))
         #expect(directory(evidence) == .gone)
         evidence.pod = PodView(pod(["running": [:]]))

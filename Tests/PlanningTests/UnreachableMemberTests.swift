@@ -40,7 +40,7 @@ import Testing
             seen.memberList = nil
             return plan(seen)
         }
-        #expect(next(.notObserved).steps.isEmpty)
+        #expect(next(.unconfirmed).steps.isEmpty)
         #expect(next(nil).steps == [.cancelRecovery])
         #expect(next(nil).reason == "the data of orders-2 is not known to be lost")
     }

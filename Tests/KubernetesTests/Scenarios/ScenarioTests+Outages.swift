@@ -76,7 +76,7 @@ extension ScenarioTests {
                 }
                 try await ScenarioNamespace.run(command, ["stop-apiserver"])
                 try await ScenarioNamespace.run(command, ["start-apiserver"])
-                try await pollKubernetes("the cluster is rebuilt", within: .seconds(180)) {
+                try await pollKubernetes("the cluster is rebuilt", within: .seconds(240)) {
                     try await cluster.get("{.status.incarnation}") == "2"
                 }
                 try await cluster.waitUntilReady(without: victims)

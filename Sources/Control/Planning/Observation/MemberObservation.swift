@@ -109,8 +109,8 @@ package struct Absence: Hashable, Sendable, Codable {
         case podCannotRun
         /// Its container was killed at its memory limit, as a replacement's would be.
         case outOfMemory
-        /// The runtime could not look, so nothing that was known before is disproved.
-        case notObserved
+        /// The runtime cannot tell now, so a loss that was known before is not disproved.
+        case unconfirmed
     }
 
     package var message: String

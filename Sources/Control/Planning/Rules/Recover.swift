@@ -18,12 +18,7 @@ extension ClusterView {
     /// Takes a recovery or restore through its phases. No other rule runs meanwhile.
     func recover(_ findings: inout Findings) -> [Proposal] {
         guard let recovery = record.recovery else { return [] }
-        // Lost data that cannot be observed for a moment has not returned.
-        if recovery.phase != .retiring,
-            let unseen = members.first(where: { $0.absence?.cause == .notObserved })
-        {
-            return [awaitReachable(unseen)]
-        }
+        if let unconfirmed = unconfirmedLoss(in: recovery) { return [awaitReachable(unconfirmed)] }
         if let why = reasonToCancel(recovery) { return [.act(.cancelRecovery, because: why)] }
         switch recovery.phase {
         case .stopping: return selectSurvivor(recovery, &findings)
@@ -37,6 +32,16 @@ extension ClusterView {
             }
             return [.act(.retireOld, because: recovery.why)]
         }
+    }
+
+    /// A member whose loss the recovery rests on, and which cannot be confirmed at the moment. That
+    /// is no reason to cancel: its data has not returned.
+    private func unconfirmedLoss(in recovery: Recovery) -> MemberView? {
+        let replacesLoss = recovery.restore.map { RestoreOrigin(id: $0.id) == .dataLoss } ?? true
+        guard replacesLoss, recovery.phase != .retiring, isMeantToRun, !hasLostQuorum else {
+            return nil
+        }
+        return members.first { $0.absence?.cause == .unconfirmed }
     }
 
     /// The old cluster is untouched until `retiring`, so an earlier phase can be canceled.

@@ -114,7 +114,7 @@ package struct MemberEvidence: Sendable {
     // MARK: - Why a member is unreachable
 
     private func absence(at now: Timestamp) -> Absence {
-        if let readError { return Absence(readError, isTransient: false, cause: .notObserved) }
+        if let readError { return Absence(readError, isTransient: false, cause: .unconfirmed) }
         if let pod, pod.isTerminating {
             if let down = nodeAbsence { return down }
             let isLate = now.since(pod.deletionTime ?? now) > Self.shortDelay
@@ -123,7 +123,12 @@ package struct MemberEvidence: Sendable {
         if isLaunched, hasNoVolume {
             let node = deletedNode.map { "\($0) was deleted" } ?? "is not ready"
             let cause = pod == nil ? "its last node \(node)" : "its Pod still exists"
-            return possiblyLost("its PVC is deleted or lost, but it may be running: \(cause)")
+            var absence = possiblyLost(
+                "its PVC is deleted or lost, but it may be running: \(cause)"
+            )
+            // Nodes turn NotReady for a while after an API server outage.
+            if pod == nil { absence.cause = .unconfirmed }
+            return absence
         }
         if let upkeepFailure {
             // A Pod that still runs may have a running member.
