@@ -69,6 +69,6 @@ struct JobMessages: Sendable {
     private func text(_ message: String) -> String {
         var result = message
         for (old, new) in replacements { result = result.replacing(old, with: new) }
-        return result
+        return podAdvice(result)
     }
 }

@@ -264,6 +264,8 @@ extension Disk {
 
 /// What root writes into another user's directory that user could not use afterwards.
 package func checkOwner(of folder: String, on disk: any Disk) throws(OperatorError) {
+    // Only a work Pod has this variable. If its user changes, the kubelet shares the files.
+    if environment("WRITER_PLACE") != nil { return }
     guard disk is FileDisk, let owner = owner(of: folder), owner != effectiveUser() else { return }
     throw OperatorError(
         .refused,

@@ -1,6 +1,6 @@
 /// Replaces advice that works only on a machine. Agents share their disk code with the local
 /// runtime, and those of earlier releases stay until their Pods are recreated.
-func podAdvice(_ message: String) -> String {
+package func podAdvice(_ message: String) -> String {
     let permissions = "check runAsUser and fsGroup in spec.pod.securityContext"
     var text = message
     if let start = text.firstRange(of: "run the command as the owner"),
