@@ -45,7 +45,7 @@ import Testing
         }
 
         var (text, calls) = try await run("--context c rollout restart ec/db -nshop --kubeconfig k")
-        #expect(text == "db -n shop set to restart its members\n")
+        #expect(text == "db set to restart its members\n")
         #expect(calls.contains("--namespace=shop --context=c --kubeconfig=k patch "))
         #expect(calls.contains(#"--patch={"spec":{"restartedAt":""#))
 
