@@ -1,18 +1,19 @@
 package import DiskIO
 import Synchronization
 
-/// Bytes that are given back when the disk is full, so that what has to be written down still can
-/// be: `<state-dir>/ballast`.
+/// A file that reserves disk space, `<state-dir>/ballast`. It is deleted when the disk is full, so
+/// that the operator can still persist its state.
 package final class Ballast: Sendable {
     private let path: String
     private let disk: any Disk
-    /// Workers of several clusters meet here.
-    private let turn = Mutex(())
+    /// Serializes calls from the workers of different clusters.
+    private let mutex = Mutex(())
 
     private static let size = 16 << 20
-    /// With less than this the disk is as good as full.
+    /// Below this much free space, the disk counts as full.
     private static let full: Int64 = 4 << 20
-    /// There must be that much before so much is taken, or it would come and go.
+    /// The free space needed to create the file. It is far above `size`, so that the file is not
+    /// created and deleted in a loop.
     private static let plenty: Int64 = 512 << 20
 
     package init(path: String, on disk: any Disk) {
@@ -20,10 +21,11 @@ package final class Ballast: Sendable {
         self.disk = disk
     }
 
-    /// Takes or gives back, as the free space demands; returns what is free then.
+    /// Deletes the file if the disk is full, or creates it if there is ample space. Returns the
+    /// free space: measured again after a deletion, otherwise `free`.
     package func adjust(to free: Int64) throws(DiskError) -> Int64 {
         guard free < Ballast.full || free > Ballast.plenty else { return free }
-        let result = turn.withLock { _ in
+        let result = mutex.withLock { _ in
             Result { () throws(DiskError) -> Int64 in
                 let size = try disk.status(path)?.size
                 if free < Ballast.full, size != nil {
@@ -31,7 +33,7 @@ package final class Ballast: Sendable {
                     return try disk.freeSpace(path.parent)
                 }
                 guard free > Ballast.plenty, size != Int64(Ballast.size) else { return free }
-                // Of one that could not be finished the rest would be missing when it is needed.
+                // A partly written file would free too little space, so rewrite it.
                 if size != nil { try disk.remove(path) }
                 try fill()
                 return free
@@ -40,14 +42,15 @@ package final class Ballast: Sendable {
         return try result.get()
     }
 
-    /// For an operator that begins: on a full disk it could not even take its lock.
+    /// Deletes the file if the disk is full. Called at startup, because on a full disk the operator
+    /// could not even take its lock.
     package func giveBackIfFull() {
-        // Whatever is wrong with the place, the next step there tells it.
+        // Errors are ignored: opening the state directory comes next and reports them.
         guard let free = try? disk.freeSpace(path.parent), free < Ballast.full else { return }
         try? disk.remove(path)
     }
 
-    /// Bytes that no file system can make smaller.
+    /// Writes pseudorandom bytes, which a file system cannot compress.
     private func fill() throws(DiskError) {
         var state: UInt64 = 0x9E37_79B9_7F4A_7C15
         // Whole words and a plain loop: byte by byte, a debug build needs many seconds for this.

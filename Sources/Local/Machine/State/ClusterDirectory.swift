@@ -4,23 +4,24 @@ package import DiskIO
 package import Planning
 import StateFiles
 
-/// What is kept of one cluster:
+/// The persistent state of one cluster:
 ///
-///     cluster.json         ClusterRecord: decided once, never again
-///     declared.json        what a file declares, until there is a record
-///     status.json          ClusterStatus: last seen; may be lost without harm
-///     requests.json        the `EtcdBackup`s that files declare for it; may be lost as well
+///     cluster.json         ClusterRecord: the operator's persisted decisions
+///     declared.json        the spec from a spec file, until there is a record
+///     status.json          ClusterStatus: the last observed state; safe to lose
 ///     journal.jsonl        one line for each change that was made
-///     events.jsonl         what happened, as `etcd-operator events` shows it
-///     underway.json        changes under way, for the journal of the next operator
+///     events.jsonl         the events that `etcd-operator events` shows
+///     underway.json        changes in progress, which the next operator journals after a crash
 ///     pki/                 CertificateDirectory
 ///     passwords            PasswordFile
 ///     backup/              BackupDirectory
-///     restore/             what a restore begins with (PreparedRestore)
-///     recovery/            copies that a recovery works on
+///     backup/requests.json the `EtcdBackup`s that spec files declare for it; safe to lose
+///     restore/             the input of a restore (PreparedRestore)
+///     recovery/            working copies for a recovery
 ///     members/.sentinel    the cluster's uid: proof that the right disk is mounted
 ///     members/<member>/    identity.json, record.json, data/, log/
-///     members/trash/       data that was taken out of use, on its own disk (safety rule 9)
+///     members/trash/       removed members' data, kept on the disk where it was
+///                          (safety rule 9, space before copying)
 package struct ClusterDirectory: Sendable {
     package let name: ClusterName
     package let path: String
@@ -59,16 +60,19 @@ package struct ClusterDirectory: Sendable {
                 remedy: "restore it from a copy (cluster.json.previous is the previous version)"
             )
         }
-        // Only what this version writes is known by its bytes: another may have left something out.
+        // Cache this version's encoding, not the bytes read: another version may have omitted
+        // fields.
         if known == nil { _ = encoder.encode(found) }
         return found
     }
 
-    /// The record that these bytes of `cluster.json` are, if it was written or read here.
+    /// Returns the cached record whose encoding is `bytes`, if this value recently read or wrote
+    /// it.
     package func known(_ bytes: [UInt8]) -> ClusterRecord? { encoder.record(in: bytes) }
 
-    /// The record, for whoever goes on with the cluster. What the version that wrote it did not
-    /// know yet has the defaults of this one from now on, whatever comes after it (safety rule 35).
+    /// Loads the record in order to manage the cluster, and rewrites it in this version's encoding.
+    /// Settings unknown to the version that wrote it are pinned to this version's defaults, so that
+    /// later upgrades do not change them (safety rule 35, inert upgrades).
     package func completeRecord() throws(OperatorError) -> ClusterRecord? {
         guard var record = try record() else { return nil }
         record.latchDefaults()
@@ -76,23 +80,23 @@ package struct ClusterDirectory: Sendable {
         let isComplete = try onDisk { () throws(DiskError) in
             try disk.read(path + "/cluster.json") == bytes
         }
-        // Else with the next change: a disk that is full keeps nobody from healing.
+        // A full disk must not block repairs. If this save fails, the next change persists it.
         if !isComplete { try? save(record) }
         return record
     }
 
-    /// What can be learned of the cluster when its record cannot be used: the version before, or
-    /// what the members know. Enough to leave its ports alone, too little to act upon.
+    /// Fallbacks for an unusable record: its previous version and the members' copies. They are
+    /// good enough to keep the cluster's ports reserved, but not to act on.
     package func lastKnownRecords() -> [ClusterRecord] {
-        // Whatever cannot be read says nothing; the record's own problem is told elsewhere.
+        // Skip unreadable files. The error in the record itself is reported elsewhere.
         let members = (try? memberNames()) ?? []
         let copies = members.compactMap { try? member($0).recordCopy() }
         let previous = try? StateFile.load(ClusterRecord.self, at: previousRecord, on: disk)
         return ([previous] + copies).compactMap { $0 }.filter { $0.flaw == nil }
     }
 
-    /// Tells the members' copies of the record, where there are any. Returns what went wrong: it
-    /// matters only if the record itself gets lost before the next start.
+    /// Updates the members' existing copies of the record. Errors are returned, not thrown: they
+    /// matter only if the record itself is lost before the member's next start.
     package func renewCopies(_ record: ClusterRecord) -> [OperatorError] {
         let copy = RecordCopy(of: record, encoder)
         return record.members.compactMap { known in
@@ -107,7 +111,7 @@ package struct ClusterDirectory: Sendable {
 
     private var previousRecord: String { path + "/cluster.json.previous" }
 
-    /// Files that are written only for a cluster that exists, beside its record.
+    /// Describes the files, other than the record, that show that the cluster was once created.
     package func traces() throws(OperatorError) -> [String] {
         var found: [String] = []
         do throws(DiskError) {
@@ -115,7 +119,7 @@ package struct ClusterDirectory: Sendable {
         } catch {
             throw OperatorError(state: error)
         }
-        // A status may be damaged without harm; then it is no trace.
+        // A damaged status file is harmless, and is not evidence of a cluster.
         if let status = try? status(), let id = status.clusterID {
             found.append("\(path)/status.json refers to cluster \(id)")
         }
@@ -127,7 +131,7 @@ package struct ClusterDirectory: Sendable {
         try StateFile.save(bytes: encoder.encode(record), at: path + "/cluster.json", on: disk)
     }
 
-    /// False also of what cannot be looked at.
+    /// Also false if the path cannot be examined.
     package func isFolder(_ path: String) -> Bool { (try? disk.status(path))?.isDirectory == true }
 
     package func status() throws(OperatorError) -> ClusterStatus? {
@@ -139,8 +143,8 @@ package struct ClusterDirectory: Sendable {
         try resave(status)
     }
 
-    /// The same where there is a folder: a cluster that was discarded meanwhile must leave no trace
-    /// (safety rule 11).
+    /// Saves the status without creating the directory: a cluster that was deleted meanwhile must
+    /// leave no files behind (safety rule 11, bootstrap once).
     package func resave(_ status: ClusterStatus) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try disk.replace(path + "/status.json", with: StateFile.encode(status))
@@ -159,7 +163,7 @@ package struct ClusterDirectory: Sendable {
 
     private var declaration: String { path + "/declared.json" }
 
-    /// Remembers what a file declares while there is no record.
+    /// Persists the spec from a spec file, for use until there is a record.
     package func keep(declaration cluster: EtcdCluster) throws(OperatorError) {
         do throws(DiskError) {
             let bytes = StateFile.encode(cluster)
@@ -171,8 +175,8 @@ package struct ClusterDirectory: Sendable {
         }
     }
 
-    /// Removes what is kept of a cluster that was declared and never created. False, and nothing
-    /// is removed, when there is anything of a real one.
+    /// Removes the files of a cluster that was declared but never created. Returns false and
+    /// removes nothing if there is any evidence that it was created.
     package func forgetDeclaration() throws(OperatorError) -> Bool {
         guard try memberNames().isEmpty, try trashNames().isEmpty, try record() == nil,
             try traces().isEmpty
@@ -183,7 +187,7 @@ package struct ClusterDirectory: Sendable {
             for name in others + ["members/trash", "members"] + logs {
                 if try disk.status("\(path)/\(name)") != nil { try disk.remove("\(path)/\(name)") }
             }
-            // Whatever else is there is not ours to remove.
+            // Leave files that the operator did not create.
             if try disk.status(path) != nil, try disk.list(path).isEmpty { try disk.remove(path) }
             return true
         } catch {
@@ -191,7 +195,7 @@ package struct ClusterDirectory: Sendable {
         }
     }
 
-    /// Oldest first, equal ones in a row counted.
+    /// The events, oldest first. Repeats are merged into one event with a count.
     package func events() throws(OperatorError) -> [Event] {
         try LineFile(path: path + "/events.jsonl", disk: disk).load(Event.self).folded
     }
@@ -210,14 +214,14 @@ package struct ClusterDirectory: Sendable {
         try LineFile(path: path + "/journal.jsonl", disk: disk).append(entry)
     }
 
-    /// Leaves word of what is being changed, for an operator that comes after one that died
-    /// meanwhile. It is of use only where the machine went on, so it need not be durable, and
-    /// without it the journal has a line less, no more.
+    /// Records the changes in progress, so that the next operator can journal them if this one
+    /// crashes. The file is useful only if the machine stays up, so it is not synced. Errors are
+    /// ignored: losing it costs only a journal line.
     package func keep(underWay changes: [JournalEntry]) {
         try? disk.replaceContent(of: underWay, with: JSON.encode(changes, pretty: false))
     }
 
-    /// What was being changed when the last operator died.
+    /// The changes that were in progress when the previous operator died.
     package func changesUnderWay() -> [JournalEntry] {
         guard let bytes = try? disk.read(underWay, maxSize: 1 << 20) else { return [] }
         return (try? JSON.decode([JournalEntry].self, from: bytes)) ?? []
@@ -229,18 +233,19 @@ package struct ClusterDirectory: Sendable {
         MemberDirectory(cluster: self, member: member)
     }
 
-    /// The directories below `members/` that are or may be members', whoever made them.
+    /// The entries of `members/` that may be member directories, including any that the operator
+    /// did not create.
     package func memberNames() throws(OperatorError) -> [String] {
         try names(path + "/members").filter { !$0.hasPrefix(".") && $0 != trash.lastComponent }
     }
 
-    /// `members/` may be a disk of its own, which nothing leaves by a rename.
+    /// Inside `members/`, because that may be a separate file system and a rename cannot leave it.
     package var trash: String { path + "/members/trash" }
 
-    /// All data of the cluster, in use and put away, held. Where its disk is not mounted nobody can
-    /// tell who uses it.
+    /// Locks all of the cluster's data directories, including those in the trash. Throws if their
+    /// disk is not mounted, because then it is unknown whether a process uses them.
     package func claims(_ uid: String) throws(OperatorError) -> [DataClaim] {
-        // Also what is put aside until its place is free.
+        // Includes directories that were moved aside until their path is free.
         var data: [String] = []
         let names = try names(path + "/members")
         do throws(DiskError) {
@@ -257,7 +262,7 @@ package struct ClusterDirectory: Sendable {
         data += try trashNames().map { "\(trash)/\($0)/data" }
         var claims: [DataClaim] = []
         do throws(OperatorError) {
-            for place in data { claims.append(try DataClaim(data: place, on: disk)) }
+            for directory in data { claims.append(try DataClaim(data: directory, on: disk)) }
         } catch {
             for claim in claims { claim.release() }
             throw error
@@ -269,22 +274,22 @@ package struct ClusterDirectory: Sendable {
         try names(trash)
     }
 
-    /// What members had stored that are no more, where it takes space from the disk of this folder:
-    /// `<when>-<member>/data`. That of a member on a disk of its own is there still, and what
-    /// somebody looks into is his.
-    package func trash(onDiskOf folder: String) throws(OperatorError) -> [DiskSpace.Trash] {
+    /// The data of removed members (`<when>-<member>/data` in the trash) that takes up space on the
+    /// same device as `directory`. The data of a member with its own disk stays on that disk. Data
+    /// that a process has locked, such as for inspection by a user, is left out.
+    package func trash(onDiskOf directory: String) throws(OperatorError) -> [DiskSpace.Trash] {
         let names = try trashNames()
-        let device = try onDisk { () throws(DiskError) in try disk.status(folder)?.device }
-        // One that cannot be looked into hides no other.
+        let device = try onDisk { () throws(DiskError) in try disk.status(directory)?.device }
+        // An unreadable entry must not hide the others.
         return names.compactMap { name in try? trash(name, on: device) }
     }
 
-    /// - Parameter name: Of a directory in the trash.
+    /// - Parameter name: The name of a directory in the trash.
     private func trash(_ name: String, on device: UInt64?) throws -> DiskSpace.Trash? {
         let data = "\(trash)/\(name)/data"
         guard let member = ClusterDirectory.member(inTrash: name),
             let at = Timestamp(fileName: name.dropLast(member.utf8.count + 1)),
-            // Of a link nothing but the link would go.
+            // Deleting a symbolic link would free no space.
             try disk.target(of: data) == nil,
             try disk.status(data)?.device == device
         else { return nil }
@@ -292,8 +297,8 @@ package struct ClusterDirectory: Sendable {
         return DiskSpace.Trash(path: data, bytes: try disk.size(of: data), member: member, at: at)
     }
 
-    /// Removes what a member had stored that is no more. What it has logged and whose it was stay,
-    /// for whoever wants to know why it left. One that a crash has interrupted is done again.
+    /// Deletes a removed member's data from the trash. Its process log and identity file stay, to
+    /// help diagnose the removal. Safe to repeat after a crash.
     package func purge(_ data: String) throws(OperatorError) {
         guard data.hasPrefix(trash + "/") else {
             throw OperatorError(
@@ -302,7 +307,7 @@ package struct ClusterDirectory: Sendable {
                 at: data
             )
         }
-        // Rule 12: somebody may have started it to look into it.
+        // A user may have started a member on it for inspection (safety rule 12, proven stopped).
         let claim = try DataClaim(data: data, on: disk)
         defer { claim.release() }
         try onDisk { () throws(DiskError) in
@@ -311,12 +316,12 @@ package struct ClusterDirectory: Sendable {
         }
     }
 
-    /// Whose place in the trash has this name; nil when that is not one that members get.
+    /// The member name in a trash entry's name, `<when>-<member>`. Nil if it has another form.
     package static func member(inTrash name: String) -> String? {
         name.firstRange(of: "Z-").map { String(name[$0.upperBound...]) }
     }
 
-    /// Makes `members/` and leaves the cluster's uid in it.
+    /// Creates `members/` and writes the cluster's uid to `members/.sentinel`.
     package func writeSentinel(_ uid: String) throws(OperatorError) {
         try makeFolder(path + "/members")
         try onDisk { () throws(DiskError) in
@@ -324,7 +329,7 @@ package struct ClusterDirectory: Sendable {
         }
     }
 
-    /// Makes the sentinel anew where it alone was lost: the members' own stamps show as well that
+    /// Recreates the sentinel if nothing else was lost. The members' identity files also prove that
     /// the right disk is mounted.
     package func renewSentinel(_ record: ClusterRecord) throws(OperatorError) {
         do throws(DiskError) {
@@ -332,12 +337,13 @@ package struct ClusterDirectory: Sendable {
         } catch {
             throw OperatorError(state: error)
         }
-        // While directories are put back those that are still to come would pass for lost.
+        // Require every member's data. While a user is copying directories back, those not yet
+        // copied would otherwise count as lost.
         let known = record.members.filter { $0.adopted == nil && ($0.launched || $0.hasLog) }
         guard !known.isEmpty else { return }
         for one in known {
             let files = member(one.name)
-            // Where the stamp is lost too the log says whose it is.
+            // If the identity file is lost too, the WAL identifies the owner.
             let isOurs =
                 if let identity = try files.identity() {
                     identity.uid == record.uid
@@ -349,7 +355,7 @@ package struct ClusterDirectory: Sendable {
         try writeSentinel(record.uid)
     }
 
-    /// Why `members/` cannot be trusted to be the directory it was; nil when it can.
+    /// Why `members/` may not be this cluster's directory. Nil if the sentinel matches.
     package func sentinelProblem(_ uid: String) -> String? {
         let file = path + "/members/.sentinel"
         do throws(DiskError) {
@@ -360,7 +366,7 @@ package struct ClusterDirectory: Sendable {
         }
     }
 
-    /// Moves everything to the trash of the state directory.
+    /// Moves the cluster's directory to `trash`, a path in the state directory's trash.
     package func discard(to trash: String) throws(OperatorError) {
         do throws(DiskError) {
             guard try disk.status(path) != nil else { return }
@@ -373,12 +379,12 @@ package struct ClusterDirectory: Sendable {
         }
     }
 
-    /// The uids of clusters that had this name and were deleted, by what is left of them in the
-    /// trash of the state directory.
+    /// The uids of deleted clusters with this name and of their predecessors, according to the
+    /// records in the state directory's trash.
     package func deletedBefore(trash: String) throws(OperatorError) -> [String] {
         var uids: [String] = []
         for place in try names(trash) where place.hasSuffix("-\(name.namespace)-\(name.name)") {
-            // One that cannot be read says nothing.
+            // Skip unreadable records.
             let record = try? StateFile.load(
                 ClusterRecord.self,
                 at: "\(trash)/\(place)/cluster.json",
@@ -390,17 +396,18 @@ package struct ClusterDirectory: Sendable {
         return Set(uids).sorted()
     }
 
-    /// Where there is data of this cluster's members on disks of their own, of none of these uids.
+    /// Searches the member disks in `directories` for members of a cluster with this name, and
+    /// returns their paths. Clusters with one of `uids` are skipped.
     package func membersElsewhere(
-        on folders: [String],
+        on directories: [String],
         except uids: [String]
     ) throws(OperatorError) -> [String] {
         var found: [String] = []
-        for folder in folders {
-            for home in try names(folder) where home.hasPrefix("etcd-operator-") {
+        for directory in directories {
+            for home in try names(directory) where home.hasPrefix("etcd-operator-") {
                 if uids.contains(String(home.dropFirst("etcd-operator-".count))) { continue }
-                for member in try names("\(folder)/\(home)") where !member.hasPrefix(".") {
-                    let place = "\(folder)/\(home)/\(member)"
+                for member in try names("\(directory)/\(home)") where !member.hasPrefix(".") {
+                    let place = "\(directory)/\(home)/\(member)"
                     let identity = try? StateFile.load(
                         MemberDirectory.Identity.self,
                         at: place + "/identity.json",
@@ -413,17 +420,17 @@ package struct ClusterDirectory: Sendable {
         return found
     }
 
-    private func names(_ folder: String) throws(OperatorError) -> [String] {
+    private func names(_ directory: String) throws(OperatorError) -> [String] {
         do throws(DiskError) {
-            return try disk.status(folder) == nil ? [] : try disk.list(folder)
+            return try disk.status(directory) == nil ? [] : try disk.list(directory)
         } catch {
             throw OperatorError(state: error)
         }
     }
 
-    package func makeFolder(_ folder: String) throws(OperatorError) {
+    package func makeFolder(_ directory: String) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
-            try disk.createDirectory(folder)
+            try disk.createDirectory(directory)
         }
     }
 }

@@ -55,7 +55,7 @@ func readSecret(_ path: String) throws(OperatorError) -> [UInt8] {
 }
 
 extension EtcdMembers {
-    /// The members of a cluster, to which the operator is who the spec says.
+    /// Connects to a cluster's members with the credentials and TLS settings that its spec selects.
     package convenience init(of cluster: ClusterDirectory, group: any EventLoopGroup) {
         self.init(group: group, access: cluster.access)
     }

@@ -2,11 +2,11 @@ import DiskIO
 
 /// The location of an operator's control socket.
 package enum ControlSocket {
-    /// sun_path has 108 bytes, one of them for the final zero.
+    /// `sun_path` has 108 bytes, including the terminating NUL.
     private static let maxLength = 107
 
-    /// In the state directory, or where that path is too long for a socket below a folder of this
-    /// user for things that live as long as a login.
+    /// The socket is in the state directory. If that path is too long for a socket, it is in
+    /// `XDG_RUNTIME_DIR`, or else in a per-user directory under `/tmp`.
     package static func path(for root: String) -> String {
         let path = root + "/operator.sock"
         if path.utf8.count <= maxLength { return path }

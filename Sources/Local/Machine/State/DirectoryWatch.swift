@@ -2,11 +2,11 @@ import CLinux
 package import Controller
 import Glibc
 
-/// Tells when something changes in directories. It watches the directories, not the files in them,
-/// so a file that is replaced, a link that is switched and an editor's rename are all seen; what
-/// exactly happened is left to the next look, which makes an overflow harmless.
+/// Signals changes in directories, using inotify. Watching directories rather than files also
+/// catches replaced files, retargeted symbolic links and editors' renames. Callers reread the files
+/// to learn what changed, so an overflow of the event queue is harmless.
 package final class DirectoryWatch: Sendable {
-    /// Rings for any number of changes.
+    /// Signaled on every change. Several changes may coalesce into one wakeup.
     package let bell: Bell
     private let inotify: Descriptor
     private let events: FileEvents
@@ -36,7 +36,8 @@ package final class DirectoryWatch: Sendable {
         events.forget(key)
     }
 
-    /// Closed when nobody uses it any more; the handler may run while the watch goes away.
+    /// Closes the descriptor with its last reference, because the event handler may still be
+    /// running when the watch is deinitialized.
     private final class Descriptor: Sendable {
         let number: Int32
 
@@ -49,10 +50,10 @@ package final class DirectoryWatch: Sendable {
         }
     }
 
-    /// Watches a directory; again is fine, and needed when it was removed and made anew. False
-    /// when it cannot be watched, so that it must be looked at from time to time.
+    /// Watches a directory. The call is idempotent, and must be repeated if the directory is
+    /// recreated. Returns false if the directory cannot be watched; the caller must then poll.
     ///
-    /// - Parameter writes: Also ring for each write to a file that stays open, such as a log.
+    /// - Parameter writes: Also signal each write to a file that stays open, such as a log.
     package func add(_ directory: String, writes: Bool = false) -> Bool {
         var mask =
             IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_CREATE | IN_DELETE | IN_DELETE_SELF
@@ -61,7 +62,7 @@ package final class DirectoryWatch: Sendable {
         return unsafe inotify_add_watch(inotify.number, directory, UInt32(mask)) >= 0
     }
 
-    /// The content of the events does not matter, but they must be taken.
+    /// Reads and discards the pending events. Their content is not needed.
     private static func drain(_ descriptor: Int32) {
         var buffer = [UInt8](repeating: 0, count: 16_384)
         while true {

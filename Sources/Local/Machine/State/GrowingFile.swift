@@ -2,19 +2,19 @@ package import Controller
 package import DiskIO
 import StateFiles
 
-/// Reads a file line by line while others append to it and roll it over; every line comes once.
+/// Follows a file that other processes append to and rotate, returning each line once.
 ///
-/// A file is rolled over in two ways: it moves to `<path>.1` and another is begun (`LineFile`, the
-/// start of a member), or it is copied there and cut (`MemberLog.trim`); older ones move on to `.2`
-/// and so forth. What was the newest file when we last looked, or the copy of it, is therefore the
-/// one that follows its predecessor of then, however many have come since:
+/// A file is rotated in one of two ways: it is renamed to `<path>.1` and a new file is created
+/// (`LineFile`, the start of a member), or it is copied there and truncated (`MemberLog.trim`).
+/// Older files shift to `.2` and so on. After any number of rotations, the file being read (C), or
+/// its copy, is therefore the one that follows its predecessor (P):
 ///
-///     then   .1 = P, read C up to 700
-///     moved  .3 = P, .2 = C, .1 = D         read C from 700, D, the new one
-///     cut    .2 = P, .1 = copy of C, C      read the copy from 700, C from its beginning
+///     last poll  .1 = P, C                      C was read up to offset 700
+///     renamed    .3 = P, .2 = C, .1 = D, E      read C from 700, then D and E
+///     truncated  .2 = P, .1 = copy of C, C      read the copy from 700, then C from 0
 ///
-/// Files are known by device and inode. Those that matter are held open, so that no other file gets
-/// their numbers.
+/// Files are identified by device and inode. The tracked files are kept open, so that their inode
+/// numbers are not reused.
 package struct GrowingFile {
     private struct Generation {
         let identity: FileStatus
@@ -25,36 +25,36 @@ package struct GrowingFile {
         }
     }
 
-    /// How much is read at once. A longer line is cut.
+    /// The size of one read. A longer line is split.
     private static let chunk = 1 << 18
 
     private let path: String
     private let disk: any Disk
     private let kept: Int
-    /// What is still to be read; the last one grows.
+    /// The files still to be read, oldest first. Only the last one grows.
     private var chain: [Generation] = []
-    /// The next line begins here, in the first of the chain.
+    /// The start of the next line in `chain[0]`.
     private var offset: Int64 = 0
-    /// What came just before it there.
+    /// Up to 64 bytes that precede `offset`, kept to detect truncation.
     private var before: [UInt8] = []
-    /// The file before the last of the chain.
+    /// The next older file than `chain.last`.
     private var predecessor: Generation?
-    private var isBegun: Bool
-    /// Lines that were lost because the file was rolled over too often between two looks.
+    private var hasStarted: Bool
+    /// Whether the last call to `next()` may have skipped lines, because the file was truncated or
+    /// was rotated too often between two polls.
     package private(set) var hasGap = false
 
     /// - Parameters:
-    ///   - kept: How many older files there may be: `<path>.1` to `<path>.<kept>`.
-    ///   - fromOldest: Begin with the oldest of them instead of the file itself.
+    ///   - kept: The maximum number of rotated files: `<path>.1` to `<path>.<kept>`.
+    ///   - fromOldest: Start with the oldest rotated file instead of the current one.
     package init(path: String, kept: Int, fromOldest: Bool, disk: any Disk) {
         self.path = path
         self.kept = kept
         self.disk = disk
-        isBegun = fromOldest
+        hasStarted = fromOldest
     }
 
-    /// Some of the lines that have come since the last call, without their line ends; none when
-    /// that is all for now.
+    /// Returns the next batch of new lines, without their newlines. Empty if there are none yet.
     package mutating func next() throws(OperatorError) -> [[UInt8]] {
         hasGap = false
         do throws(DiskError) {
@@ -64,8 +64,8 @@ package struct GrowingFile {
                     continue
                 }
                 let bytes = try chain.first?.file.read(at: offset, count: GrowingFile.chunk) ?? []
-                // Only if the file was not cut before it was read are these bytes what they seem.
-                if try look() { continue }
+                // The bytes are valid only if the file was not truncated before the read.
+                if try poll() { continue }
                 return take(bytes) ?? []
             }
         } catch {
@@ -73,7 +73,7 @@ package struct GrowingFile {
         }
     }
 
-    /// The beginning of a line that has not ended yet.
+    /// The trailing partial line, which has no newline yet.
     package func unfinished() throws(OperatorError) -> [UInt8] {
         do throws(DiskError) {
             return try chain.last?.file.read(at: offset, count: GrowingFile.chunk) ?? []
@@ -82,7 +82,8 @@ package struct GrowingFile {
         }
     }
 
-    /// From a file to which nothing is added any more; nil at its end, when the next one follows.
+    /// Reads from a rotated file, which no longer grows. At its end, moves on to the next file and
+    /// returns the trailing partial line, or nil if there is none.
     private mutating func readOlder() throws(DiskError) -> [[UInt8]]? {
         let bytes = try chain[0].file.read(at: offset, count: GrowingFile.chunk)
         if let lines = take(bytes) { return lines }
@@ -91,7 +92,8 @@ package struct GrowingFile {
         return bytes.isEmpty ? nil : [bytes]
     }
 
-    /// The whole lines at the beginning of the bytes that come next; nil if there are none.
+    /// Consumes the complete lines at the start of `bytes`, or a full chunk without a newline. Nil
+    /// if there is neither.
     private mutating func take(_ bytes: [UInt8]) -> [[UInt8]]? {
         let newline = UInt8(ascii: "\n")
         if let last = bytes.lastIndex(of: newline) {
@@ -109,18 +111,18 @@ package struct GrowingFile {
         before = Array((before + bytes).suffix(64))
     }
 
-    /// Finds out what has come after the newest file that is known; false when that goes on as it
-    /// was read.
-    private mutating func look() throws(DiskError) -> Bool {
+    /// Checks for rotation and truncation, and updates `chain`. Returns false if reading can
+    /// continue in the same file at the same offset.
+    private mutating func poll() throws(DiskError) -> Bool {
         let current = chain.last
-        if isBegun, try isStill(current, at: path), try isStill(predecessor, at: path + ".1") {
+        if hasStarted, try isStill(current, at: path), try isStill(predecessor, at: path + ".1") {
             guard let current, try current.file.size() < offset else { return false }
             restart()
             return true
         }
         let all = try generations()
-        guard isBegun else {
-            isBegun = true
+        guard hasStarted else {
+            hasStarted = true
             (chain, predecessor) = (Array(all.suffix(1)), all.dropLast().last)
             return true
         }
@@ -129,13 +131,13 @@ package struct GrowingFile {
         let previous = next.isEmpty ? all.last : all.dropLast().last
         if let current {
             let isNewest = next.last?.isSame(as: current.identity) == true
-            let isUncut = try isUncut(current)
+            let isUntruncated = try isUntruncated(current)
             if known == nil, isLost(current, all) {
-                // What is left of the file itself can still be read.
-                if isUncut, !isNewest { next.insert(current, at: 0) } else { restart() }
+                // The open file can still be read to its end.
+                if isUntruncated, !isNewest { next.insert(current, at: 0) } else { restart() }
                 hasGap = true
-            } else if isNewest, offset == 0 ? next.count == 1 : isUncut {
-                // At most it is being copied: then its end is found when it has been cut.
+            } else if isNewest, offset == 0 ? next.count == 1 : isUntruncated {
+                // A copy may be in progress. That rotation is handled after the truncation.
                 if next.count == 1 { predecessor = previous }
                 return false
             } else if isNewest, next.count == 1 {
@@ -145,13 +147,13 @@ package struct GrowingFile {
             }
         }
         if next.isEmpty { (offset, before) = (0, []) }
-        let isNews = !next.isEmpty || current != nil
+        let hasChanged = !next.isEmpty || current != nil
         chain = next
         predecessor = previous
-        return isNews
+        return hasChanged
     }
 
-    /// Whether files have come and gone that nobody has seen, when the predecessor is not there.
+    /// Whether files may have been rotated away unread. Called if the predecessor is not found.
     private func isLost(_ current: Generation, _ all: [Generation]) -> Bool {
         if all.first?.isSame(as: current.identity) == true { return false }
         return predecessor != nil || all.count > kept
@@ -162,8 +164,8 @@ package struct GrowingFile {
         hasGap = true
     }
 
-    /// It goes on as it was read.
-    private func isUncut(_ generation: Generation) throws(DiskError) -> Bool {
+    /// Whether the file still has the bytes that were last read before `offset`.
+    private func isUntruncated(_ generation: Generation) throws(DiskError) -> Bool {
         let start = offset - Int64(before.count)
         return try generation.file.read(at: start, count: before.count) == before
     }
@@ -173,7 +175,7 @@ package struct GrowingFile {
         return generation.map { $0.isSame(as: status) } ?? (status == nil)
     }
 
-    /// The files that there are, oldest first.
+    /// Opens the existing files, oldest first.
     private func generations() throws(DiskError) -> [Generation] {
         let names = stride(from: kept, through: 1, by: -1).map { "\(path).\($0)" } + [path]
         while true {
@@ -183,11 +185,11 @@ package struct GrowingFile {
                 do throws(DiskError) {
                     found.append(Generation(identity: identity, file: try disk.open(name, .read)))
                 } catch {
-                    // It was moved on since; then the names are looked at again.
+                    // The file was rotated after the `stat`. The check below covers that.
                     if error.kind != .notFound { throw error }
                 }
             }
-            // A name means the file that was opened only if nothing has moved meanwhile.
+            // Retry if any file was renamed meanwhile: an open file might not match its status.
             var now: [FileStatus] = []
             for name in names { if let status = try disk.status(name) { now.append(status) } }
             let isStable =

@@ -2,9 +2,9 @@ package import Controller
 package import DiskIO
 import StateFiles
 
-/// A file of JSON lines that only grows, until it is rolled over to `<path>.1`.
+/// An append-only file of JSON lines, rotated to `<path>.1` when it exceeds `maxBytes`.
 ///
-/// A line is durable when `append` returns. A line torn by a power loss is cut off by the next
+/// A line is durable when `append` returns. A line torn by a power loss is truncated by the next
 /// append and skipped by every reader.
 package struct LineFile: Sendable {
     let path: String
@@ -36,14 +36,14 @@ package struct LineFile: Sendable {
             try disk.syncDirectory(path.parent)
             return try append(line)
         }
-        end = try wholeLines(of: file, size: end)
+        end = try truncateTornLine(of: file, size: end)
         try file.write(line, at: end)
         try file.sync()
         if isNew { try disk.syncDirectory(path.parent) }
     }
 
-    /// Where the last complete line ends.
-    private func wholeLines(of file: any DiskFile, size: Int64) throws(DiskError) -> Int64 {
+    /// Truncates a torn last line, and returns the new size of the file.
+    private func truncateTornLine(of file: any DiskFile, size: Int64) throws(DiskError) -> Int64 {
         var end = size
         while end > 0 {
             let start = max(0, end - 4096)
@@ -58,7 +58,7 @@ package struct LineFile: Sendable {
         return end
     }
 
-    /// The lines that can be read, oldest first, of the rolled file too.
+    /// The decodable lines of the rotated file and the current one, oldest first.
     package func load<Value: Decodable>(_ type: Value.Type) throws(OperatorError) -> [Value] {
         var values: [Value] = []
         for name in [path + ".1", path] {
@@ -70,7 +70,7 @@ package struct LineFile: Sendable {
                 throw OperatorError(state: error)
             }
             for line in bytes.split(separator: UInt8(ascii: "\n")) {
-                // What does not decode is a torn line: the next append removes it.
+                // A line that does not decode is torn. The next append removes it.
                 if let value = try? JSON.decode(type, from: line) { values.append(value) }
             }
         }

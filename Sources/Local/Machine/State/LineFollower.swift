@@ -2,7 +2,7 @@ package import ClusterAPI
 package import Controller
 import StateFiles
 
-/// The values in a file of JSON lines, those that are there and then those that come.
+/// Follows a file of JSON lines, returning its existing values and then those that are appended.
 package struct LineFollower<Value: Decodable> {
     private var file: GrowingFile
 
@@ -10,13 +10,13 @@ package struct LineFollower<Value: Decodable> {
         self.file = GrowingFile(path: file.path, kept: 1, fromOldest: true, disk: file.disk)
     }
 
-    /// What has come since the last call, oldest first; at the first call, all there is.
+    /// The values appended since the last call, oldest first. The first call returns all values.
     package mutating func next() throws(OperatorError) -> [Value] {
         var values: [Value] = []
         while true {
             let lines = try file.next()
             if lines.isEmpty { return values }
-            // What does not decode is a torn line, as for every other reader.
+            // Skip torn lines, as `LineFile.load` does.
             values += lines.compactMap { try? JSON.decode(Value.self, from: $0) }
         }
     }
@@ -33,7 +33,8 @@ extension ClusterDirectory {
 }
 
 extension [Event] {
-    /// Equal ones in a row counted, each at the time of its last.
+    /// Merges repeats: an event with a count above 1 replaces its previous occurrence, and so is
+    /// listed at the time of the latest one.
     package var folded: [Event] {
         var folded: [Event] = []
         for event in self {
@@ -47,11 +48,11 @@ extension [Event] {
 }
 
 extension MemberDirectory {
-    /// The member's log, those lines that are there and then those that come.
+    /// Follows the member's process log: its existing lines, then those that are appended.
     ///
-    /// - Parameter previous: The file before it, to which nothing is added any more: of an earlier
-    ///   run, or the part of this one that was cut off.
-    /// - Parameter fromOldest: Begin with the oldest run that is kept.
+    /// - Parameter previous: Read the last rotated file instead, which no longer grows. It holds an
+    ///   earlier run, or the part of this run that was trimmed.
+    /// - Parameter fromOldest: Start with the oldest retained file.
     package func followLog(previous: Bool = false, fromOldest: Bool = false) -> GrowingFile {
         GrowingFile(
             path: previous ? log + ".1" : log,

@@ -2,8 +2,8 @@ package import ClusterAPI
 import Glibc
 
 extension Timestamp {
-    /// The time at which a line of a member's log was written; nil when it does not say. Known are
-    /// the forms of our members and of etcd's releases:
+    /// Parses the timestamp of a line in a member's process log. Nil if it has none. Accepts the
+    /// formats of this project's members and of etcd's releases:
     ///
     ///     2026-11-22T10:15:00.125Z info ready to serve client requests
     ///     {"level":"info","ts":"2026-11-22T11:15:00.125+0100","caller":...
@@ -31,7 +31,7 @@ extension Timestamp {
         self = zone.isEmpty ? found.readAsLocal : found
     }
 
-    /// The moment at which a clock of this place, and not of Greenwich, showed this time.
+    /// This date and time of day, interpreted in the local time zone instead of UTC.
     private var readAsLocal: Timestamp {
         var wall = time_t(seconds)
         var parts = unsafe tm()

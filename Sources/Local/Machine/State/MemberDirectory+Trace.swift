@@ -2,7 +2,7 @@ package import Controller
 import Planning
 
 extension MemberDirectory {
-    /// What a lost record is rebuilt from.
+    /// This directory's evidence for rebuilding a lost cluster record.
     package func trace() throws(OperatorError) -> RecordTrace {
         let stamp = try identity()
         var trace = RecordTrace(name: member)

@@ -5,8 +5,8 @@ package import Planning
 import StateFiles
 package import Storage
 
-/// The directory of one member: `identity.json`, `record.json`, `data/`, `log/`, and `damaged` when
-/// it found its data corrupt.
+/// The directory of one member: `identity.json`, `record.json`, `data/`, `log/`, and a `damaged`
+/// marker file if the member found its data corrupt.
 package struct MemberDirectory: Sendable {
     let cluster: ClusterDirectory
     package let member: String
@@ -16,11 +16,11 @@ package struct MemberDirectory: Sendable {
     package var data: String { path + "/data" }
     package var log: String { path + "/log/member.log" }
 
-    private var damageMark: String { path + "/damaged" }
+    private var damageMarker: String { path + "/damaged" }
 
     private var disk: any Disk { cluster.disk }
 
-    /// Whose files these are. Read in every pass, so it holds nothing else.
+    /// The owner of the directory. It is read in every reconcile, so it holds nothing else.
     package struct Identity: Hashable, Sendable, Codable {
         package var member: String
         var cluster: String
@@ -37,24 +37,25 @@ package struct MemberDirectory: Sendable {
         try StateFile.load(Identity.self, at: path + "/identity.json", on: disk)
     }
 
-    /// The record as it was at its last change, from which a lost `cluster.json` can be put
-    /// together again.
+    /// The member's copy of the cluster record, from which a lost `cluster.json` can be rebuilt.
     package func recordCopy() throws(OperatorError) -> ClusterRecord? {
         try StateFile.load(ClusterRecord.self, at: path + "/record.json", on: disk)
     }
 
-    /// Something is in `data/`, whatever it is.
+    /// Whether `data/` contains any file, valid or not.
     package func hasData() throws(OperatorError) -> Bool {
         do throws(DiskError) {
-            return try isUsed()
+            return try dataHasFiles()
         } catch {
             throw OperatorError(state: error)
         }
     }
 
-    /// Neither engine's database is there. What cannot be read is not missing (safety rule 5).
+    /// Whether neither engine's database file exists. An unreadable file does not count as missing
+    /// (safety rule 5, proven loss).
     package var lacksDatabase: Bool {
-        // Ours is moved aside before a snapshot takes its place, and may have done that meanwhile.
+        // Installing a snapshot renames `store` to `store.replaced` and then puts a new `store` in
+        // place. That may happen between these checks, so `store` is checked twice.
         let places = ["store/data.mdb", "snap/db", "store.replaced/data.mdb", "store/data.mdb"]
         do throws(DiskError) {
             for place in places where try disk.status("\(data)/member/\(place)") != nil {
@@ -66,28 +67,28 @@ package struct MemberDirectory: Sendable {
         }
     }
 
-    private func isUsed() throws(DiskError) -> Bool {
+    private func dataHasFiles() throws(DiskError) -> Bool {
         try disk.status(data) != nil ? try !disk.list(data).isEmpty : false
     }
 
-    /// Gives the member a place on a disk of its own, if it has none: its directory is a link that
-    /// leads there, so that whoever looks for it finds it where all are.
+    /// Creates the member's directory on a separate disk, unless it already has a directory. `path`
+    /// becomes a symbolic link to it, so that all members are found under `members/`.
     ///
-    /// - Parameter folder: Must be there: it is what shows that the disk is mounted.
-    package func settle(on folder: String, of record: ClusterRecord) throws(OperatorError) {
-        let home = "\(folder)/etcd-operator-\(record.uid)"
+    /// - Parameter directory: Must exist, as proof that the disk is mounted.
+    package func settle(on directory: String, of record: ClusterRecord) throws(OperatorError) {
+        let home = "\(directory)/etcd-operator-\(record.uid)"
         let place = "\(home)/\(member)"
         do throws(DiskError) {
             if let target = try disk.target(of: path) {
-                // Who may begin with nothing gets a new one where the old was lost.
-                let hasLost = try hasLost(path, record.uid)
-                if target == place, hasLost { try disk.createDirectory(place) }
+                // A member that may start empty gets a new directory if its old one was lost.
+                let isTargetLost = try isTargetLost(path, record.uid)
+                if target == place, isTargetLost { try disk.createDirectory(place) }
                 return
             }
             if try disk.status(path) != nil { return }
-            guard try disk.status(folder)?.isDirectory == true else {
+            guard try disk.status(directory)?.isDirectory == true else {
                 let reason = "no such directory; create it, or mount its disk"
-                throw DiskError(.notFound, "store member data", folder, reason: reason)
+                throw DiskError(.notFound, "store member data", directory, reason: reason)
             }
             try disk.createDirectory(place)
             if try disk.status(home + "/.sentinel") == nil {
@@ -101,8 +102,8 @@ package struct MemberDirectory: Sendable {
         }
     }
 
-    /// The disk that a link leads to is there, and what it led to is not.
-    private func hasLost(_ link: String, _ uid: String) throws(DiskError) -> Bool {
+    /// Whether the link's target is missing although its disk is mounted, as the sentinel proves.
+    private func isTargetLost(_ link: String, _ uid: String) throws(DiskError) -> Bool {
         guard try disk.status(link) == nil, let target = try disk.target(of: link) else {
             return false
         }
@@ -111,14 +112,15 @@ package struct MemberDirectory: Sendable {
         return try disk.read(sentinel, maxSize: 256) == Array("\(uid)\n".utf8)
     }
 
-    /// Makes the directory and stamps it; what says the same is left alone. Returns why the copy of
-    /// the record could not be renewed, which keeps no member from starting.
+    /// Creates the directory and writes `identity.json` and `record.json`, unless they are up to
+    /// date. A failure to update `record.json` is returned, not thrown, because it must not keep
+    /// the member from starting.
     @discardableResult
     package func stamp(_ current: ClusterRecord) throws(OperatorError) -> OperatorError? {
         let identity = Identity(of: member, current)
         let old = try self.identity()
         if let old, old != identity {
-            // Somebody may have exchanged the data and then the directories: the log decides.
+            // A user may have swapped the data and then the directories, so the WAL decides.
             let owner = try onDisk { () throws(DiskError) in try loggedOwner(in: current) }
             guard old.uid == identity.uid, owner == member else {
                 throw OperatorError(
@@ -140,9 +142,9 @@ package struct MemberDirectory: Sendable {
         return problem
     }
 
-    /// Renews the copy of the record, of a member that has one.
+    /// Updates the member's copy of the record, if it has one.
     func renew(_ copy: RecordCopy) throws(OperatorError) {
-        // Where a disk is not mounted there is no copy, and yet there is one.
+        // If the disk is not mounted, an existing copy would look absent and stay stale.
         if let problem = cluster.sentinelProblem(copy.uid) {
             throw OperatorError(.state, problem, at: path)
         }
@@ -155,22 +157,22 @@ package struct MemberDirectory: Sendable {
     }
 
     private func write(_ copy: RecordCopy) throws(OperatorError) {
-        // A copy that cannot be read is made anew.
+        // An unreadable copy is rewritten.
         let known = try? disk.read(path + "/record.json", maxSize: copy.bytes.count)
         if known == copy.bytes { return }
         try StateFile.save(bytes: copy.bytes, at: path + "/record.json", on: disk)
     }
 
-    /// Moves everything of a member that has left to the cluster's trash. What is gone already is
-    /// done, unless its disk is gone with it.
+    /// Moves a removed member's directory to the cluster's trash. A missing directory counts as
+    /// success, unless the disk of `members/` is missing too.
     ///
-    /// - Returns: Where it is from now on; nil when there was nothing left.
+    /// - Returns: The path in the trash, or nil if there was nothing to move.
     @discardableResult
     package func discard(at when: String, of record: ClusterRecord) throws(OperatorError) -> String?
     {
         let claim = try claimToMove()
         defer { claim?.release() }
-        // Somebody may have exchanged directories since they were looked at.
+        // A user may have swapped directories since they were observed.
         if case .misplaced(let owner) = state(in: record) {
             throw OperatorError(
                 .foreign,
@@ -179,7 +181,7 @@ package struct MemberDirectory: Sendable {
             )
         }
         do throws(DiskError) {
-            // A link that leads nowhere by now goes as well.
+            // A dangling link is moved too.
             let target = try disk.target(of: path)
             if target == nil, try disk.status(path) == nil {
                 guard let problem = cluster.sentinelProblem(record.uid) else { return nil }
@@ -196,8 +198,8 @@ package struct MemberDirectory: Sendable {
         }
     }
 
-    /// Takes the place of another, which must be free. Its stamp names the owner from then on: only
-    /// the log may have told that, and may be damaged one day.
+    /// Renames the directory to the path of `other`, which must not exist. First writes `owner` to
+    /// the identity file: the WAL may be the only other evidence, and could be damaged later.
     package func move(
         to other: MemberDirectory,
         as owner: String,
@@ -221,38 +223,39 @@ package struct MemberDirectory: Sendable {
         }
     }
 
-    /// Notes that the member found its data corrupt; it stays stopped until somebody removes the
-    /// note.
+    /// Records that the member found its data corrupt. It stays stopped until a user removes the
+    /// marker file.
     package func mark(damage: String) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
-            try disk.replace(damageMark, with: Array("\(damage)\n".utf8))
+            try disk.replace(damageMarker, with: Array("\(damage)\n".utf8))
         }
     }
 
     private func damage() throws(DiskError) -> String? {
-        guard try disk.status(damageMark) != nil else { return nil }
-        let text = String(decoding: try disk.read(damageMark, maxSize: 64 << 10), as: UTF8.self)
-        return "the member \(text.prefix { !$0.isNewline }); remove \(damageMark) to retry it"
+        guard try disk.status(damageMarker) != nil else { return nil }
+        let text = String(decoding: try disk.read(damageMarker, maxSize: 64 << 10), as: UTF8.self)
+        return "the member \(text.prefix { !$0.isNewline }); remove \(damageMarker) to retry it"
     }
 
-    /// What the directory is (safety rule 5). Every answer but `unknown` needs evidence.
+    /// Classifies the directory. Every state but `unknown` needs evidence (safety rule 5, proven
+    /// loss).
     package func state(in record: ClusterRecord) -> DirectoryState {
         if let problem = cluster.sentinelProblem(record.uid) { return .unknown(problem) }
         do throws(DiskError) {
             if let link = try danglingLink() {
-                if try hasLost(link, record.uid) { return .gone }
+                if try isTargetLost(link, record.uid) { return .gone }
                 return .unknown("\(link) is a dangling link; mount the disk that it points to")
             }
             guard let status = try disk.status(path) else {
-                // What is put aside has a name that is no member's: it asks no further.
-                let waits = record.member(member) != nil && isAside(record)
-                return waits ? .aside : .gone
+                // An aside name is never a member's name, so the recursion stops there.
+                let isMovedAside = record.member(member) != nil && isAside(record)
+                return isMovedAside ? .aside : .gone
             }
             guard status.isDirectory else { return .foreign("\(path) is not a directory") }
             switch try readIdentity() {
             case .absent:
-                guard try isUsed() else { return .empty }
-                // Its log names the member as well, and `stamp` writes down again what got lost.
+                guard try dataHasFiles() else { return .empty }
+                // The WAL also identifies the member, and `stamp` rewrites the lost identity file.
                 guard let owner = try loggedOwner(in: record) else {
                     return .foreign("\(data) contains files of an unidentified member")
                 }
@@ -260,7 +263,7 @@ package struct MemberDirectory: Sendable {
             case .unusable(let why):
                 return .unknown(why)
             case .found(let identity):
-                // Somebody may have exchanged no more than the data, and that decides.
+                // A user may have swapped only `data/`, so the WAL overrides the identity file.
                 let owner = try loggedOwner(in: record) ?? identity.member
                 if identity.uid == record.uid, owner != member, record.member(owner) != nil {
                     return .misplaced(owner: owner)
@@ -277,8 +280,8 @@ package struct MemberDirectory: Sendable {
         }
     }
 
-    /// A symbolic link in the place of the directory or of its data, to where nothing is: a disk
-    /// that is not mounted rather than data that are lost.
+    /// Returns `path` or `data` if it is a dangling symbolic link, which suggests an unmounted disk
+    /// rather than data loss.
     private func danglingLink() throws(DiskError) -> String? {
         for place in [path, data] where try disk.status(place) == nil {
             guard try disk.status(place.parent)?.isDirectory == true else { return nil }
@@ -305,15 +308,15 @@ package struct MemberDirectory: Sendable {
         }
     }
 
-    /// Takes every lock that a member, ours or etcd's, would hold while it uses the data: the proof
-    /// that nobody does, not even a process that cannot be seen from here (safety rule 12). To be
-    /// released before a member is started.
+    /// Takes every lock that a member of either engine holds while it uses the data. This proves
+    /// that no process uses it, not even one that is invisible from here (safety rule 12, proven
+    /// stopped). Release the claim before starting a member.
     package func claim() throws(OperatorError) -> DataClaim {
         try DataClaim(data: data, on: disk)
     }
 
-    /// The same for who only reads or moves the directory. Of what is on a disk of its own that is
-    /// dead or read-only nobody can tell who uses it: nil then.
+    /// Like `claim()`, for callers that only read or move the directory. Returns nil if the data is
+    /// on a separate disk that has failed or is read-only, where the locks cannot be tested.
     package func claimToMove() throws(OperatorError) -> DataClaim? {
         do throws(OperatorError) {
             return try claim()
@@ -324,10 +327,11 @@ package struct MemberDirectory: Sendable {
         }
     }
 
-    /// No member runs on this data again. What is on a disk of its own that takes nothing any more
-    /// stays as it is, since the new cluster must not wait for that: only the link to it goes.
+    /// Marks the data as retired, so that no member starts on it again. Data on a separate disk
+    /// that rejects writes stays unmarked, because the new cluster must not wait for that disk.
+    /// Only the link to it is discarded later.
     package func retire(_ stamp: RetiredStamp) throws(OperatorError) {
-        // Rule 12: nothing is written under a process either.
+        // Never write to data that a process holds (safety rule 12, proven stopped).
         guard let claim = try claimToMove() else { return }
         claim.release()
         do throws(DiskError) {
@@ -339,14 +343,15 @@ package struct MemberDirectory: Sendable {
         }
     }
 
-    /// Where a write-ahead log in etcd's layout begins; nil: there is none.
+    /// The path of the first WAL segment in etcd's layout. Nil if there is none.
     private func firstSegment() throws(DiskError) -> String? {
-        let folder = data + "/member/wal"
-        guard try disk.status(folder) != nil else { return nil }
-        return try disk.list(folder).first { $0.hasSuffix(".wal") }.map { "\(folder)/\($0)" }
+        let directory = data + "/member/wal"
+        guard try disk.status(directory) != nil else { return nil }
+        return try disk.list(directory).first { $0.hasSuffix(".wal") }.map { "\(directory)/\($0)" }
     }
 
-    /// The member whose data it is, as the log says; nil where there is none, or it is nobody's.
+    /// The member that owns the data, according to the WAL. Nil if there is no WAL, or it belongs
+    /// to no member in `record`.
     package func owner(in record: ClusterRecord) throws(OperatorError) -> String? {
         try onDisk { () throws(DiskError) in try loggedOwner(in: record) }
     }
@@ -361,7 +366,7 @@ package struct MemberDirectory: Sendable {
     }
 }
 
-/// The locks of one member's data, held.
+/// Holds the locks on one member's data directory.
 package struct DataClaim: Sendable {
     private let locks: [any DiskLock]
 

@@ -1,9 +1,9 @@
-/// Which file systems the machine should have mounted, and which it has.
+/// The mount points that are configured on this machine, and those that are mounted.
 package struct MountTable: Sendable {
     private let wanted: [String]
     private let mounted: [String]
 
-    /// The machine's own. What cannot be read names nothing.
+    /// Reads this machine's tables. An unreadable file counts as empty.
     package init() {
         self.init(
             fstab: ProcFile.text("/etc/fstab") ?? "",
@@ -22,14 +22,14 @@ package struct MountTable: Sendable {
         mounted = MountTable.fields(of: mountinfo).compactMap { $0.count > 4 ? $0[4] : nil }
     }
 
-    /// The mount point at or above a path, below the root, whose file system is not mounted.
+    /// A configured mount point at or above `path`, other than `/`, that is not mounted.
     package func missing(for path: String) -> String? {
         wanted.first { point in
             point != "/" && (path + "/").hasPrefix(point + "/") && !mounted.contains(point)
         }
     }
 
-    /// Blanks in a path are written as octal numbers.
+    /// Spaces and tabs in a path are escaped in octal.
     private static func fields(of text: String) -> [[String]] {
         text.split(separator: "\n").map { line in
             line.split(whereSeparator: \.isWhitespace).map {

@@ -2,17 +2,18 @@ import Planning
 import StateFiles
 import Synchronization
 
-/// What each member's directory knows of the record, in case that gets lost: `record.json`.
+/// The content of `record.json`, which each member's directory holds in case the record is lost.
 struct RecordCopy {
     let uid: String
     let bytes: [UInt8]
 
     init(of current: ClusterRecord, _ encoder: RecordEncoder) {
-        // Without what changes from start to start, so that it is not written each time.
+        // Normalize the fields that change as members start, so that each start does not rewrite
+        // the copies.
         var record = current
         record.phase = max(.started, record.phase)
         for index in record.members.indices {
-            // One that has no command line has never run.
+            // A member without a configuration has never run.
             guard record.members[index].launch != nil else { continue }
             record.members[index].launched = true
             record.members[index].hasLog = true
@@ -22,10 +23,10 @@ struct RecordCopy {
     }
 }
 
-/// Encodes and decodes the record of one cluster. Most often a copy says just what `cluster.json`
-/// does, each is written in several places, and whoever looks again finds what was there before.
+/// Encodes the record of one cluster and caches the result. The members' copies usually equal
+/// `cluster.json`, the same bytes go to several files, and most reads find a file unchanged.
 final class RecordEncoder: Sendable {
-    /// The last ones, for `cluster.json` and for the copies.
+    /// The two latest encodings: one for `cluster.json` and one for the copies.
     private let known = Mutex<[(record: ClusterRecord, bytes: [UInt8])]>([])
 
     func encode(_ record: ClusterRecord) -> [UInt8] {
@@ -37,7 +38,7 @@ final class RecordEncoder: Sendable {
         }
     }
 
-    /// The record that these bytes are known to be; nil: somebody has to read them.
+    /// The cached record for these bytes. On nil, the caller must decode them.
     func record(in bytes: [UInt8]) -> ClusterRecord? {
         known.withLock { $0.first { $0.bytes == bytes }?.record }
     }

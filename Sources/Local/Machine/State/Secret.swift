@@ -1,6 +1,7 @@
 package import Controller
 
-/// Whoever else can read a secret has it (safety rule 38).
+/// Rejects a secret file that users other than its owner can access (safety rule 38, private
+/// secrets).
 package func checkSecret(_ path: String) throws(OperatorError) {
     guard let mode = permissions(of: path), mode & 0o077 != 0 else { return }
     throw OperatorError(

@@ -6,43 +6,43 @@ import Glibc
 import Planning
 import StateFiles
 
-/// Where an operator keeps what it must not forget:
+/// The directory that holds an operator's persistent state:
 ///
-///     <root>/lock                         held by the running operator; its process id and socket
-///                                         are inside
-///     <root>/operator.sock                commands of the CLI
-///     <root>/heartbeat                    written every ten seconds while an operator is at work
-///     <root>/ballast                      bytes that are given back when the disk is full
+///     <root>/lock                         held by the running operator; contains its PID and
+///                                         socket path
+///     <root>/operator.sock                control socket for the CLI
+///     <root>/heartbeat                    written every ten seconds while an operator runs
+///     <root>/ballast                      reserved space, freed when the disk is full
 ///     <root>/rejected.json                spec files that are currently rejected
 ///     <root>/events.jsonl                 rejections that no cluster's events report
-///     <root>/bin/<program>-<sha>/         pinned copies of member programs
+///     <root>/bin/<program>-<sha>/         pinned copies of member binaries
 ///     <root>/clusters/<namespace>/<name>/ one ClusterDirectory
-///     <root>/trash/<when>-<namespace>-<name>/   deleted clusters, whole
+///     <root>/trash/<when>-<namespace>-<name>/   complete directories of deleted clusters
 ///
-/// The commands that only look (`get`, `describe`, `plan`, `events`, `journal`, `logs`,
-/// `endpoints`) read it with or without an operator at work.
+/// The read-only commands (`get`, `describe`, `plan`, `events`, `journal`, `logs`, `endpoints`)
+/// read it whether or not an operator is running.
 package struct StateDirectory: Sendable {
-    /// Absolute, without symbolic links, since processes are recognised by it.
+    /// Absolute and without symbolic links, because member processes are identified by this path.
     package let root: String
     package let disk: any Disk
-    /// There was nothing of an operator in it when it was opened for an operator.
+    /// Whether `init(creating:)` found no operator state in the directory.
     package private(set) var isNew = false
 
     /// The state directory of the system service.
     package static let servicePath = "/var/lib/etcd-operator"
 
-    /// A directory that exists.
+    /// Opens an existing state directory.
     package init(existing path: String, on disk: any Disk = FileDisk()) throws(OperatorError) {
         let absolute = absolutePath(path)
         let names: [String]?
         do throws(DiskError) {
-            let isFolder = try disk.status(absolute)?.isDirectory == true
-            names = isFolder ? try disk.list(absolute) : nil
+            let isDirectory = try disk.status(absolute)?.isDirectory == true
+            names = isDirectory ? try disk.list(absolute) : nil
         } catch {
             throw OperatorError(state: error)
         }
-        // In any other folder it would look as if all clusters were gone. In an empty one an
-        // operator may be about to begin.
+        // Reject unrelated directories, where all clusters would appear to be gone. Accept an empty
+        // one, because an operator may be about to start in it.
         guard let names, names.isEmpty || names.contains("clusters") else {
             let service = StateDirectory.servicePath
             let isElsewhere = absolute != service && (try? disk.status(service)) != nil
@@ -71,13 +71,13 @@ package struct StateDirectory: Sendable {
         self.disk = disk
     }
 
-    /// A directory that is made when it is absent, and proven to be writable.
+    /// Opens a state directory, creating it if needed, and checks that it is writable.
     ///
-    /// One that is lost looks like one that never was, and a new, empty cluster would come up in
-    /// place of the old. So the folder above it must be there, and no disk may be missing that the
-    /// machine should have mounted.
+    /// A lost directory looks like one that never existed, and a new, empty cluster would replace
+    /// the old one. So the parent directory must exist, and any file system that `/etc/fstab` lists
+    /// for the path must be mounted.
     ///
-    /// - Parameter withParents: Make the folders above it too, for a place that nobody chose.
+    /// - Parameter withParents: Also create the parent directories. Meant for the default location.
     package init(
         creating path: String,
         withParents: Bool = false,
@@ -88,9 +88,9 @@ package struct StateDirectory: Sendable {
         let isNew: Bool
         do throws(DiskError) {
             isNew = try disk.status(absolute + "/clusters") == nil
-            let isThere = try disk.status(absolute) != nil
-            let canBeMade = try disk.status(absolute.parent)?.isDirectory == true
-            if !isThere, !canBeMade, !withParents {
+            let exists = try disk.status(absolute) != nil
+            let parentExists = try disk.status(absolute.parent)?.isDirectory == true
+            if !exists, !parentExists, !withParents {
                 throw DiskError(
                     .notFound,
                     "create the state directory",
@@ -111,8 +111,8 @@ package struct StateDirectory: Sendable {
         }
         if !isNew { try checkOwner(of: absolute + "/clusters", on: disk) }
         do throws(DiskError) {
-            for folder in ["", "/clusters", "/bin", "/trash"] {
-                try disk.createDirectory(absolute + folder)
+            for directory in ["", "/clusters", "/bin", "/trash"] {
+                try disk.createDirectory(absolute + directory)
             }
             try disk.replace(absolute + "/writable", with: [])
             try disk.remove(absolute + "/writable")
@@ -123,8 +123,8 @@ package struct StateDirectory: Sendable {
         self.isNew = isNew
     }
 
-    /// Where the operator that holds the lock listens: it says so in the lock file, since another
-    /// environment would lead elsewhere.
+    /// The control socket of the operator that holds the lock. It is read from the lock file,
+    /// because the computed path depends on the process's environment.
     package var socket: String {
         // Without an operator there may be no such file.
         let text = (try? disk.read(root + "/lock", maxSize: 4096)).map {
@@ -134,7 +134,7 @@ package struct StateDirectory: Sendable {
         return lines.count > 1 ? String(lines[1]) : ControlSocket.path(for: root)
     }
 
-    /// How often an operator that is at work says so.
+    /// How often a running operator writes the heartbeat file.
     package static let heartbeatInterval = Duration.seconds(10)
 
     package func beat() throws(OperatorError) {
@@ -143,44 +143,44 @@ package struct StateDirectory: Sendable {
         }
     }
 
-    /// The process of the operator that was at work last; nil where nobody knows.
+    /// The PID of the operator that last wrote the heartbeat. Nil if unknown.
     package var lastManager: Int32? {
         let text = try? disk.read(root + "/heartbeat", maxSize: 256)
         return text.flatMap { Int32(String(decoding: $0.dropLast(), as: UTF8.self)) }
     }
 
-    /// When an operator was at work last, by the machine's clock; nil where nobody knows.
+    /// The wall-clock time of the last heartbeat. Nil if unknown.
     package var heartbeat: Timestamp? {
         let status = try? disk.status(root + "/heartbeat")
         return status.map { Timestamp(seconds: $0.modified / 1_000_000_000) }
     }
 
-    /// The process of the operator that listens for commands; nil where none does. It may have been
-    /// stopped, and then does nothing.
+    /// The PID of the operator that listens on the control socket, or nil if none does. The process
+    /// may be suspended, and so not making progress.
     package var manager: Int32? {
         let listens = unsafe clinux_unix_listener(socket)
         guard listens == 0 || listens == -EAGAIN || listens == -EACCES else { return nil }
         let text = try? disk.read(root + "/lock", maxSize: 4096)
-        let words = String(decoding: text ?? [], as: UTF8.self).split(separator: "\n")
-        guard let process = words.first.flatMap({ Int32($0) }) else { return nil }
-        // Who may not ask the socket has to believe the file.
+        let lines = String(decoding: text ?? [], as: UTF8.self).split(separator: "\n")
+        guard let process = lines.first.flatMap({ Int32($0) }) else { return nil }
+        // Without permission to connect, trust the lock file if its process exists.
         return listens == -EACCES && !processExists(process) ? nil : process
     }
 
-    /// Takes the lock, or says which process holds it.
+    /// Takes the lock, or throws an error that names the process holding it.
     ///
-    /// - Parameter process: Who takes it; nil: this process.
+    /// - Parameter process: The PID to record as the holder. Defaults to this process.
     package func lock(as process: Int32? = nil) throws(OperatorError) -> StateLock {
         try checkOwner(of: root + "/clusters", on: disk)
         return try StateLock(path: root + "/lock", process: process ?? getpid(), on: disk)
     }
 
-    /// The clusters of which anything is kept, in the order of their names.
+    /// The clusters that have a directory, sorted by name.
     package func clusters() throws(OperatorError) -> [ClusterName] {
         do throws(DiskError) {
             var names: [ClusterName] = []
-            for namespace in try folders(root + "/clusters") {
-                for name in try folders("\(root)/clusters/\(namespace)") {
+            for namespace in try subdirectories(root + "/clusters") {
+                for name in try subdirectories("\(root)/clusters/\(namespace)") {
                     names.append(ClusterName(namespace: namespace, name: name))
                 }
             }
@@ -198,7 +198,7 @@ package struct StateDirectory: Sendable {
         )
     }
 
-    private func folders(_ path: String) throws(DiskError) -> [String] {
+    private func subdirectories(_ path: String) throws(DiskError) -> [String] {
         guard try disk.status(path) != nil else { return [] }
         var found: [String] = []
         for name in try disk.list(path) {
@@ -208,7 +208,7 @@ package struct StateDirectory: Sendable {
     }
 }
 
-/// The state directory, held.
+/// Holds the exclusive lock on a state directory.
 package final class StateLock: Sendable {
     private let lock: any DiskLock
     private let path: String
@@ -238,7 +238,7 @@ package final class StateLock: Sendable {
         }
     }
 
-    /// Tells where the holder listens.
+    /// Writes the path of the holder's control socket to the lock file.
     package func publish(socket: String) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try disk.replaceContent(of: path, with: Array("\(process)\n\(socket)\n".utf8))
@@ -251,26 +251,28 @@ package final class StateLock: Sendable {
 }
 
 extension Disk {
-    /// Writes in place, for a file that must stay the same one, as what a lock belongs to, or that
-    /// need not outlast a power loss.
+    /// Overwrites a file in place, without syncing. For files that must keep their inode, such as a
+    /// lock file, or that need not survive a power loss.
     func replaceContent(of path: String, with bytes: [UInt8]) throws(DiskError) {
         let file = try open(path, .createOrOpen)
         defer { file.close() }
-        // In this order, since a full disk takes no bytes for a file that was just cut off.
+        // Write before truncating: on a full disk, a truncated file could not grow again.
         try file.write(bytes, at: 0)
         try file.truncate(to: Int64(bytes.count))
     }
 }
 
-/// What root writes into another user's directory that user could not use afterwards.
-package func checkOwner(of folder: String, on disk: any Disk) throws(OperatorError) {
+/// Rejects a directory that another user owns. That user could not use files that root wrote there.
+package func checkOwner(of directory: String, on disk: any Disk) throws(OperatorError) {
     // Only a work Pod has this variable. If its user changes, the kubelet shares the files.
     if environment("WRITER_PLACE") != nil { return }
-    guard disk is FileDisk, let owner = owner(of: folder), owner != effectiveUser() else { return }
+    guard disk is FileDisk, let owner = owner(of: directory), owner != effectiveUser() else {
+        return
+    }
     throw OperatorError(
         .refused,
         "owned by user \(owner), but this process runs as user \(effectiveUser())",
-        at: folder,
+        at: directory,
         remedy: "run the command as the owner (`sudo -u '#\(owner)' ...`)"
     )
 }

@@ -1,13 +1,13 @@
 package import Controller
 import Synchronization
 
-/// Wakes whoever shows files of a state directory when they may have changed, until it is ended.
+/// Wakes a reader of a state directory when its files may have changed, until `end()` is called.
 ///
-/// It needs no operator: it watches the directories themselves.
+/// It watches the directories directly, so it works without a running operator.
 package final class StateWatch: Sendable {
     private let watch: DirectoryWatch
     private let isEnded = Atomic(false)
-    private let isBlind = Atomic(false)
+    private let hasUnwatchedDirectory = Atomic(false)
 
     package init() throws(OperatorError) {
         watch = try DirectoryWatch(events: try FileEvents())
@@ -21,24 +21,24 @@ package final class StateWatch: Sendable {
         watch.bell.ring()
     }
 
-    /// Watches directories too; again is fine, and needed for one that was made anew. To be called
-    /// before they are read, so that nothing falls between.
+    /// Adds directories to the watch. The call is idempotent, and must be repeated for a recreated
+    /// directory. Call it before reading them, so that no change is missed.
     ///
-    /// - Parameter writes: Also tell of every write to their files, not only of the last.
+    /// - Parameter writes: Also wake on every write to their files, not only when a file is closed.
     package func add(_ directories: [String], writes: Bool = false) {
         for directory in directories where !watch.add(directory, writes: writes) {
-            isBlind.store(true, ordering: .relaxed)
+            hasUnwatchedDirectory.store(true, ordering: .relaxed)
         }
     }
 
-    /// Returns at the next change. Not every file system reports those that others make, so it also
-    /// returns after some seconds, and after one where a directory cannot be watched.
+    /// Waits for the next change. Some file systems do not report changes made by other hosts, so
+    /// it also returns after 5 seconds, or after 1 second if a directory could not be watched.
     ///
-    /// - Parameter limit: It returns then in any case; nil: there is no such time.
+    /// - Parameter limit: An additional upper bound on the wait.
     package func wait(atMost limit: Duration? = nil) async {
         if hasEnded { return }
-        let patience: Duration =
-            isBlind.exchange(false, ordering: .relaxed) ? .seconds(1) : .seconds(5)
-        await watch.bell.wait(atMost: min(patience, max(.zero, limit ?? patience)))
+        let pollInterval: Duration =
+            hasUnwatchedDirectory.exchange(false, ordering: .relaxed) ? .seconds(1) : .seconds(5)
+        await watch.bell.wait(atMost: min(pollInterval, max(.zero, limit ?? pollInterval)))
     }
 }
