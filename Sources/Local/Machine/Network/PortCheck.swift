@@ -5,10 +5,11 @@ import Glibc
 package enum PortCheck: Hashable {
     case free
     case busy
-    /// The address is not of this machine, or no address; the system's words.
+    /// The address is invalid or not local, or the probe failed. Carries the error message.
     case impossible(String)
 
-    /// Tries it as a server would, with an address that may linger from a finished connection.
+    /// Binds and listens as a server would, with `SO_REUSEADDR` so that connections in `TIME_WAIT`
+    /// do not make the port look busy.
     package static func of(_ host: String, port: Int) -> PortCheck {
         let address: String
         do throws(OperatorError) {

@@ -5,15 +5,15 @@ import DiskIO
 package struct PortHolder {
     package init() {}
 
-    /// Such as `process 812 (etcd)`; "another process" when it cannot be told, as for a process
-    /// of another user.
+    /// Returns, for example, `process 812 (etcd)`, or `another process` if the listener cannot be
+    /// identified, as when it belongs to another user.
     package func describe(port: Int) -> String {
         guard let id = process(on: port) else { return "another process" }
         let command = ProcFile.text("/proc/\(id)/comm") ?? "?"
         return "process \(id) (\(command.filter { !$0.isNewline }))"
     }
 
-    /// Nil when nobody listens, or it cannot be told who.
+    /// Nil if no process listens on the port, or the listener cannot be identified.
     func process(on port: Int) -> Int32? {
         let sockets = ["/proc/net/tcp", "/proc/net/tcp6"].flatMap { listeners(in: $0, port: port) }
         guard !sockets.isEmpty, let names = try? FileDisk().list("/proc") else { return nil }
@@ -25,7 +25,7 @@ package struct PortHolder {
         return nil
     }
 
-    /// The `socket:[inode]` names of what listens on the port.
+    /// The `socket:[inode]` names of the sockets that listen on the port.
     private func listeners(in file: String, port: Int) -> [String] {
         guard let text = ProcFile.text(file) else { return [] }
         let hex = String(port, radix: 16, uppercase: true)

@@ -3,13 +3,13 @@ package import Controller
 package import Planning
 import Synchronization
 
-/// Which ports belong to which cluster (safety rule 37).
+/// Tracks which ports belong to which cluster (safety rule 37, stable inputs).
 ///
-/// A cluster gets one block, written into its record, and keeps it until its spec names another: a
-/// member whose port is taken by somebody else is reported, never moved. Blocks that we choose lie
-/// outside the range from which the kernel takes ports for outgoing connections, else any client of
-/// anything could sit on a member's port. A slot has two ports: an even offset for clients, an odd
-/// one for peers.
+/// A cluster gets one block of ports, which is persisted in its record, and keeps it until its spec
+/// names another. If another process takes a member's port, the conflict is reported and the member
+/// is never moved. Automatically chosen blocks lie outside the kernel's ephemeral port range, where
+/// any outgoing connection could occupy a member's port. A slot has two ports: an even offset for
+/// clients and an odd one for peers.
 package final class Ports: Sendable {
     package static let block = 2 * ClusterRecord.Slot.count
     private static let first = 23_790
@@ -20,10 +20,10 @@ package final class Ports: Sendable {
     private let ephemeral: ClosedRange<Int>
 
     /// - Parameters:
-    ///   - records: What is recorded already.
+    ///   - records: The existing clusters, whose ports are reserved.
     ///   - check: Whether a port can be listened on now.
-    ///   - holder: Who listens on a port, for people.
-    ///   - ephemeral: Ports that the kernel gives to outgoing connections.
+    ///   - holder: Describes the process that listens on a port, for error messages.
+    ///   - ephemeral: The ports that the kernel assigns to outgoing connections.
     package init(
         records: [ClusterRecord],
         check: @escaping @Sendable (String, Int) -> PortCheck = PortCheck.of,
@@ -40,9 +40,9 @@ package final class Ports: Sendable {
         self.ephemeral = ephemeral
     }
 
-    /// Ports for a new cluster. The base is the user's when it is not zero: then those ports are
-    /// used or none. What the cluster had before stays its own until `reserve` tells that the new
-    /// ones are written down.
+    /// Allocates ports for a new cluster. If `basePort` is not zero, exactly those ports are used
+    /// or the call fails. The cluster also keeps its previous ports until `reserve` confirms that
+    /// the new ones are persisted.
     package func allocate(
         _ count: Int,
         in network: ClusterSpec.Network,
@@ -50,7 +50,7 @@ package final class Ports: Sendable {
     ) throws(OperatorError) -> [ClusterRecord.Slot] {
         // Fail before taking the lock, so that a DNS timeout does not hold up other clusters.
         _ = try ListenAddress.of(network.address)
-        // Choosing and reserving are one step: clusters come up side by side.
+        // Choose and reserve under one lock, because clusters start concurrently.
         return try taken.withLock { taken throws(OperatorError) in
             let others = taken.filter { $0.key != uid }.values.reduce(into: Set()) { union, ports in
                 union.formUnion(ports)
@@ -80,8 +80,8 @@ package final class Ports: Sendable {
         return slots
     }
 
-    /// Ports for one more member of a cluster: a pair that is nobody's and free, in the block that
-    /// its spec names, or else in its own.
+    /// Finds ports for an additional member: a pair that is neither reserved nor in use. It comes
+    /// from the block that the spec names, or else from the cluster's current block.
     package func extend(
         _ record: ClusterRecord,
         in network: ClusterSpec.Network
@@ -111,10 +111,10 @@ package final class Ports: Sendable {
             )
     }
 
-    /// That every port of the slots can be listened on now.
+    /// Throws unless every port of the slots can be listened on now.
     package func probe(_ slots: [ClusterRecord.Slot]) throws(OperatorError) {
-        let places = slots.flatMap { [($0.address, $0.clientPort), ($0.address, $0.peerPort)] }
-        for (address, port) in places {
+        let endpoints = slots.flatMap { [($0.address, $0.clientPort), ($0.address, $0.peerPort)] }
+        for (address, port) in endpoints {
             switch check(address, port) {
             case .free: continue
             case .busy:
@@ -135,12 +135,12 @@ package final class Ports: Sendable {
         }
     }
 
-    /// These ports, and no others, are the cluster's from now on.
+    /// Replaces the cluster's reservation with the ports in its record.
     package func reserve(_ record: ClusterRecord) {
         taken.withLock { $0[record.uid] = Ports.all(in: record.slots) }
     }
 
-    /// The ports of a cluster that is no more.
+    /// Releases the ports of a deleted cluster.
     package func release(uid: String) {
         taken.withLock { $0[uid] = nil }
     }
