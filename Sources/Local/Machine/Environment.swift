@@ -10,15 +10,15 @@ package func environment(_ name: String) -> String? {
     return text.isEmpty ? nil : text
 }
 
-/// What a member gets of the operator's environment. Nothing else, since an `ETCD_...` variable
-/// would change a member behind the spec's back.
+/// The subset of the operator's environment that members inherit. Everything else is dropped,
+/// because an `ETCD_...` variable would configure a member differently from its spec.
 package func memberEnvironment() -> [String] {
     ["HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ"].compactMap { name in
         environment(name).map { "\(name)=\($0)" }
     }
 }
 
-/// All of the operator's environment, for programs that are the operator's own.
+/// The operator's full environment, for its own helper processes.
 package func wholeEnvironment() -> [String] {
     var found: [String] = []
     var next = unsafe environ
@@ -29,15 +29,15 @@ package func wholeEnvironment() -> [String] {
     return found
 }
 
-/// The path with every symbolic link followed; nil when nothing is there.
+/// The path with all symlinks resolved; nil if it does not exist.
 package func realPath(_ path: String) -> String? {
     guard let resolved = unsafe realpath(path, nil) else { return nil }
     defer { unsafe free(resolved) }
     return unsafe String(cString: resolved)
 }
 
-/// What a symbolic link says, which for those in `/proc` need not be a path; nil when there is none
-/// or it may not be read.
+/// The target of a symlink, which in `/proc` need not be a path; nil if the link is missing or
+/// unreadable.
 package func linkTarget(_ path: String) -> String? {
     var buffer = [CChar](repeating: 0, count: 4096)
     let count = unsafe readlink(path, &buffer, buffer.count)
@@ -45,43 +45,44 @@ package func linkTarget(_ path: String) -> String? {
     return String(decoding: buffer[..<count].map(UInt8.init(bitPattern:)), as: UTF8.self)
 }
 
-/// The path from which a process was started, even when another file is there by now, as after an
-/// upgrade; nil when there is no such process or it may not be looked at.
+/// The path of the binary that a process was started from, even if an upgrade has since replaced
+/// the file; nil if the process does not exist or cannot be inspected.
 ///
-/// - Parameter process: Its id, or `self`.
+/// - Parameter process: A pid, or `self`.
 package func programPath(of process: String) -> String? {
     linkTarget("/proc/\(process)/exe").map { text in
         text.hasSuffix(" (deleted)") ? String(text.dropLast(" (deleted)".count)) : text
     }
 }
 
-/// The embedded member's program: the one that was named, else `etcd-member` beside this program.
+/// The embedded member's binary: `named` if given, otherwise `etcd-member` next to this executable.
 func memberProgramPath(_ named: String?) -> String {
     named.map(absolutePath)
         ?? (programPath(of: "self") ?? "/proc/self/exe").parent + "/etcd-member"
 }
 
-/// There is a process of this id, whoever's it is, that has not ended.
+/// Whether a process with this pid, owned by any user, exists and has not exited.
 package func processExists(_ process: Int32) -> Bool {
     guard let line = ProcFile.text("/proc/\(process)/stat") else { return false }
-    // After the name, which may contain anything. One that nobody has taken leave of is a Z.
+    // The state follows the name, which may contain any character. Z is a zombie, X is dead.
     let state = line.lastIndex(of: ")").flatMap { line[$0...].dropFirst(2).first }
     return state != "Z" && state != "X"
 }
 
-/// Lets this process and its members have as many files and connections as the system allows: each
-/// member takes two of the operator's.
+/// Raises the file descriptor limit of this process and its members to the hard limit. Each member
+/// takes two of the operator's descriptors.
 package func raiseFileLimit() {
-    // Where it is forbidden the lower limit has to do.
+    // If that is not permitted, continue with the lower limit.
     _ = clinux_raise_descriptors()
 }
 
-/// Mode 0600. The folder is already the owner's alone; this is for whoever opens it up.
+/// Sets mode 0600. The directory is already private; this protects the file if a user loosens the
+/// directory's permissions.
 package func restrictToOwner(_ path: String) {
     _ = unsafe chmod(path, 0o600)
 }
 
-/// The path from the root, without following links, so with `..` as it is.
+/// Makes a path absolute. Symlinks are not resolved, so `..` components are kept.
 package func absolutePath(_ path: String) -> String {
     var whole = path
     if !path.hasPrefix("/"), let current = unsafe getcwd(nil, 0) {
@@ -91,29 +92,29 @@ package func absolutePath(_ path: String) -> String {
     return "/" + whole.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
 }
 
-/// The system's words for an error number.
+/// The system's description of an `errno` value.
 package func systemMessage(_ number: Int32) -> String {
     guard let text = unsafe strerror(number) else { return "error \(number)" }
     return unsafe String(cString: text)
 }
 
 extension Timestamp {
-    /// As a part of a file's name, in the order of time.
+    /// The timestamp in a form for file names, which sorts chronologically.
     package var fileName: String { description.filter { $0 != ":" } }
 
-    /// What `fileName` has made.
+    /// Parses the format of `fileName`.
     init?(fileName: some StringProtocol) {
         // 2026-11-22T100000Z
         var text = String(fileName)
         guard text.utf8.count > 15, text.utf8.allSatisfy({ $0 < 0x80 }) else { return nil }
-        for place in [15, 13] {
-            text.insert(":", at: text.index(text.startIndex, offsetBy: place))
+        for offset in [15, 13] {
+            text.insert(":", at: text.index(text.startIndex, offsetBy: offset))
         }
         self.init(text)
     }
 }
 
-/// Who may do what with a file, as `chmod` takes it; nil when that cannot be told.
+/// A file's permission bits, as `chmod` takes them; nil if `stat` fails.
 func permissions(of path: String) -> UInt32? {
     var info = stat()
     return unsafe stat(path, &info) == 0 ? info.st_mode & 0o7777 : nil

@@ -3,11 +3,11 @@ package import Planning
 import Storage
 
 extension ExitCause {
-    /// The cause by the status and the last words, and by the files where these leave it open.
+    /// Classifies an exit by its status and last log lines and, after a SIGBUS, by the database.
     ///
-    /// A real etcd maps its database into memory and gets SIGBUS for a page that cannot be had. The
-    /// disk may have failed for a moment, which says nothing about the data (safety rule 5); or the
-    /// file ends before that page.
+    /// Upstream etcd memory-maps its database and gets SIGBUS when a page cannot be read. Either
+    /// the disk failed briefly, which says nothing about the data (safety rule 5, proven loss), or
+    /// the file is truncated before that page.
     ///
     /// - Parameter data: The value of `--data-dir`.
     package init(_ status: ExitStatus, log: String, data: String, on disk: any Disk) {

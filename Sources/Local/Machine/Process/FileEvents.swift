@@ -3,11 +3,11 @@ package import Controller
 import Glibc
 import Synchronization
 
-/// One thread that waits on descriptors for the rest of the operator: the ends of processes
-/// (pidfd) and changes in directories (inotify).
+/// A thread that polls file descriptors for the rest of the operator: process exits (pidfd) and
+/// directory changes (inotify).
 ///
-/// A handler runs on that thread, so it must be short and must not wait. It is called once each
-/// time its descriptor becomes readable, and stays until it is forgotten.
+/// Handlers run on that thread, so they must be short and must not block. A handler is called once
+/// each time its descriptor becomes readable, and stays registered until `forget` is called.
 package final class FileEvents: Sendable {
     typealias Handler = @Sendable () -> Void
 
@@ -21,29 +21,29 @@ package final class FileEvents: Sendable {
         var nextKey: UInt64 = 1
     }
 
-    /// Names a descriptor that is watched.
+    /// Identifies a watched descriptor.
     struct Key: Hashable, Sendable {
         fileprivate let value: UInt64
     }
 
     private let epoll: Int32
-    private let alarm: Int32
+    private let wakeup: Int32
     private let state = Mutex(State())
-    private static let alarmKey: UInt64 = 0
+    private static let wakeupKey: UInt64 = 0
 
     package init() throws(OperatorError) {
         epoll = try FileEvents.checked(clinux_epoll_create(), "create an epoll instance")
-        alarm = try FileEvents.checked(clinux_eventfd_create(), "create an eventfd")
+        wakeup = try FileEvents.checked(clinux_eventfd_create(), "create an eventfd")
         _ = try FileEvents.checked(
-            clinux_epoll_watch(epoll, alarm, FileEvents.alarmKey),
+            clinux_epoll_watch(epoll, wakeup, FileEvents.wakeupKey),
             "watch an eventfd"
         )
-        try FileEvents.startThread(Loop(owner: self, epoll: epoll, alarm: alarm))
+        try FileEvents.startThread(Loop(owner: self, epoll: epoll, wakeup: wakeup))
     }
 
     deinit {
-        // The thread owns the descriptors from here: it closes them when it sees the alarm.
-        _ = clinux_eventfd_signal(alarm)
+        // The thread now owns the descriptors, and closes them when this signal wakes it.
+        _ = clinux_eventfd_signal(wakeup)
     }
 
     /// Calls the handler each time the descriptor becomes readable.
@@ -62,8 +62,8 @@ package final class FileEvents: Sendable {
         return Key(value: key)
     }
 
-    /// No handler of this key starts after it returned, unless it was running already. The
-    /// descriptor stays open.
+    /// Unregisters a handler. A call that is already being dispatched may still run. The descriptor
+    /// stays open.
     func forget(_ key: Key) {
         let watch = state.withLock { $0.watches.removeValue(forKey: key.value) }
         if let watch { _ = clinux_epoll_forget(epoll, watch.descriptor) }
@@ -72,7 +72,7 @@ package final class FileEvents: Sendable {
     fileprivate func dispatch(_ key: UInt64) {
         guard let watch = state.withLock({ $0.watches[key] }) else { return }
         watch.handler()
-        // It was reported once; whoever is still interested is told again.
+        // Watches are one-shot, so rearm this one if it is still registered.
         state.withLock { state in
             guard state.watches[key] != nil else { return }
             _ = clinux_epoll_rearm(epoll, watch.descriptor, key)
@@ -104,27 +104,27 @@ package final class FileEvents: Sendable {
         pthread_detach(thread)
     }
 
-    /// What the thread holds: not the owner, which could then never go away.
+    /// The thread's state. It holds the owner weakly, or the owner would never be deallocated.
     private final class Loop: Sendable {
         private weak let owner: FileEvents?
         private let epoll: Int32
-        private let alarm: Int32
+        private let wakeup: Int32
 
-        init(owner: FileEvents, epoll: Int32, alarm: Int32) {
+        init(owner: FileEvents, epoll: Int32, wakeup: Int32) {
             self.owner = owner
             self.epoll = epoll
-            self.alarm = alarm
+            self.wakeup = wakeup
         }
 
         func run() {
             var keys = [UInt64](repeating: 0, count: 32)
             while true {
                 let count = unsafe clinux_epoll_wait(epoll, &keys, Int32(keys.count), -1)
-                if count < 0 || keys.prefix(Int(count)).contains(FileEvents.alarmKey) { break }
+                if count < 0 || keys.prefix(Int(count)).contains(FileEvents.wakeupKey) { break }
                 for key in keys.prefix(Int(count)) { owner?.dispatch(key) }
             }
             close(epoll)
-            close(alarm)
+            close(wakeup)
         }
     }
 }

@@ -6,11 +6,11 @@ package import Planning
 import Synchronization
 import SystemClock
 
-/// The processes of the members on this machine.
+/// Runs member processes on this machine.
 ///
-/// A member runs in a session of its own and knows nothing of the operator, which may end and
-/// come back: it then finds its members by their data directories (safety rule 34). Each process
-/// is held by a pidfd, so that a signal can never reach another process that got its number.
+/// Each member runs in its own session, independent of the operator. A restarted operator finds its
+/// members by their data directories (safety rule 34, reattachment). Each process is tracked by a
+/// pidfd, so a signal can never reach another process that has reused the pid.
 package final class LocalRuntime: ProcessHost {
     private struct Running {
         let facts: ProcessFacts
@@ -28,26 +28,26 @@ package final class LocalRuntime: ProcessHost {
         var foreign: [String: String] = [:]
         var ended: [String: [EndedProcess]] = [:]
         var scanned: Duration?
-        /// How long that took.
-        var cost = Duration.zero
+        /// How long the last scan took.
+        var scanDuration = Duration.zero
     }
 
     private let table: ProcessTable
-    private let lookout: Lookout
+    private let scanner: Lookout
     private let events: FileEvents
     private let state = Mutex(State())
-    /// Held from the look at the process table until what it showed is held, and from the start of
-    /// a process until it is: so nobody takes another's child, just born, for one to be adopted.
-    private let taking = Mutex(())
-    /// Data directories whose process just ended.
+    /// Held from the start of a scan or spawn until the resulting processes are tracked, so that a
+    /// concurrent scan cannot mistake a newly spawned child for a process to reattach.
+    private let scanLock = Mutex(())
+    /// Yields the data directory of each process that exits.
     package let exits: AsyncStream<String>
     private let exited: AsyncStream<String>.Continuation
 
     /// - Parameters:
-    ///   - root: The state directory; only processes with data below it are ours.
-    ///   - identity: Finds what a path leads to, which may take for ever.
-    ///   - names: Lists a folder, which may as well.
-    ///   - command: Reads a process's command line, which may as well.
+    ///   - root: The state directory. Only processes whose data is below it are managed.
+    ///   - identity: Returns a path's device and inode. May block indefinitely.
+    ///   - names: Lists a directory. May block indefinitely.
+    ///   - command: Reads a process's command line. May block indefinitely.
     package init(
         root: String,
         events: FileEvents,
@@ -56,9 +56,9 @@ package final class LocalRuntime: ProcessHost {
         command: @escaping @Sendable (Int32) -> [UInt8]? = ProcFile.command
     ) {
         table = ProcessTable(stateDirectory: root)
-        lookout = Lookout(table, identity: identity, names: names, command: command)
+        scanner = Lookout(table, identity: identity, names: names, command: command)
         self.events = events
-        // One element per process at most is waiting; a lost one would only delay a pass.
+        // At most one element per process is pending. Dropping one would only delay a reconcile.
         (exits, exited) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1024))
     }
 
@@ -70,22 +70,23 @@ package final class LocalRuntime: ProcessHost {
         exited.finish()
     }
 
-    /// Looks for processes that use the data directories of any member of this state directory:
-    /// ours are adopted, others remembered as foreign. Returns how many were adopted now.
+    /// Scans for processes that use a member's data directory in this state directory. Reattaches
+    /// those that an operator started and records the others as foreign. Returns the number of
+    /// newly reattached processes.
     ///
-    /// - Parameter age: A look at the process table that is no older than this will do. Where very
-    ///   many processes run it may be up to five seconds old, unless this is zero.
+    /// - Parameter age: The maximum age of a previous scan that may be reused. Unless this is zero,
+    ///   a machine with very many processes may reuse a scan for up to five seconds.
     @discardableResult
     package func adopt(ifOlderThan age: Duration) throws(OperatorError) -> Int {
         guard age > .zero, let last = state.withLock(\.scanned) else {
-            return try taking.withLock { _ throws(OperatorError) in try look(ifOlderThan: age) }
+            return try scanLock.withLock { _ throws(OperatorError) in try scan(ifOlderThan: age) }
         }
-        let found = try taking.withLockIfAvailable { _ throws(OperatorError) in
-            try look(ifOlderThan: age)
+        let found = try scanLock.withLockIfAvailable { _ throws(OperatorError) in
+            try scan(ifOlderThan: age)
         }
         if let found { return found }
-        // Another looks or starts something just now, which may take a while where a file system
-        // hangs. On what is too old nothing is decided.
+        // Another thread is scanning or spawning, which can be slow if a file system hangs. Use the
+        // previous scan, unless it is too stale to base decisions on.
         guard monotonicNow() - last < .seconds(10) else {
             throw OperatorError(
                 .process,
@@ -96,23 +97,23 @@ package final class LocalRuntime: ProcessHost {
         return 0
     }
 
-    /// The caller holds `taking`.
-    private func look(ifOlderThan age: Duration) throws(OperatorError) -> Int {
+    /// The caller must hold `scanLock`.
+    private func scan(ifOlderThan age: Duration) throws(OperatorError) -> Int {
         let now = monotonicNow()
         let isFresh = state.withLock { state in
-            // The more there is to see the longer it takes: so it takes a thirtieth of the time.
-            let enough = age > .zero ? max(age, min(.seconds(5), state.cost * 30)) : .zero
-            return state.scanned.map { now - $0 < enough } ?? false
+            // Scans slow down with more processes. Aim to spend at most 1/30 of the time on them.
+            let maxAge = age > .zero ? max(age, min(.seconds(5), state.scanDuration * 30)) : .zero
+            return state.scanned.map { now - $0 < maxAge } ?? false
         }
         if isFresh { return 0 }
-        let found = try lookout.users()
+        let found = try scanner.users()
         var adopted = 0
         var foreign: [String: String] = [:]
         for (data, processes) in found {
             for process in processes where !isTracked(process, data) {
-                if let problem = objection(to: process, processes) {
-                    // One of ours may have ended since the list was read: then it is not tracked
-                    // any more, and what an ended process runs nobody can tell.
+                if let problem = reattachBlocker(for: process, processes) {
+                    // A managed process may have exited since the scan. It would then look foreign:
+                    // it is no longer tracked, and its binary can no longer be identified.
                     if table.isAlive(process) { foreign[data] = problem }
                 } else if try track(process, data, isChild: false) {
                     adopted += 1
@@ -122,12 +123,11 @@ package final class LocalRuntime: ProcessHost {
         state.withLock { state in
             state.foreign = foreign
             state.scanned = now
-            state.cost = monotonicNow() - now
+            state.scanDuration = monotonicNow() - now
         }
         return adopted
     }
 
-    /// What runs for a data directory.
     package func process(using data: String) -> ProcessState {
         state.withLock { state in
             if let running = state.running[data] {
@@ -145,12 +145,11 @@ package final class LocalRuntime: ProcessHost {
         state.withLock { $0.running[data]?.killed }
     }
 
-    /// The ends of processes since the last call, oldest first.
     package func takeEnded(_ data: String) -> [EndedProcess] {
         state.withLock { $0.ended.removeValue(forKey: data) ?? [] }
     }
 
-    /// The data directories below a directory for which a process runs, known or foreign.
+    /// The data directories below `directory` that a managed or foreign process is using.
     package func users(below directory: String) -> [String] {
         state.withLock { state in
             (Array(state.running.keys) + Array(state.foreign.keys))
@@ -158,7 +157,7 @@ package final class LocalRuntime: ProcessHost {
         }
     }
 
-    /// Starts a program that uses a data directory, unless any process uses it already.
+    /// Starts a binary on a data directory. Throws if any process is already using the directory.
     package func start(
         _ program: String,
         _ arguments: [String],
@@ -166,11 +165,11 @@ package final class LocalRuntime: ProcessHost {
         log: String
     ) throws(OperatorError) -> Int32 {
         try checkUnused(data)
-        // Where its disk hangs nobody else has to wait for that.
+        // Open the log before taking the lock, so that a hung disk does not block other callers.
         let output = try MemberLog(path: log, disk: FileDisk()).start()
         defer { close(output) }
-        return try taking.withLock { _ throws(OperatorError) in
-            _ = try look(ifOlderThan: .zero)
+        return try scanLock.withLock { _ throws(OperatorError) in
+            _ = try scan(ifOlderThan: .zero)
             try checkUnused(data)
             return try spawnChild(program, arguments, data, output)
         }
@@ -178,7 +177,7 @@ package final class LocalRuntime: ProcessHost {
 
     private func checkUnused(_ data: String) throws(OperatorError) {
         switch process(using: data) {
-        // Whom nobody here has started is no process of this runtime.
+        // `adopted` and `unreachable` never describe a process of this runtime.
         case .none, .adopted, .unreachable: break
         case .running(let id, _):
             throw OperatorError(
@@ -191,7 +190,7 @@ package final class LocalRuntime: ProcessHost {
         }
     }
 
-    /// The caller holds `taking`.
+    /// The caller must hold `scanLock`.
     private func spawnChild(
         _ program: String,
         _ arguments: [String],
@@ -206,36 +205,36 @@ package final class LocalRuntime: ProcessHost {
                 at: program
             )
         }
-        // Our own child stays, at least as a zombie, until we take its exit status.
+        // A child stays in /proc, at least as a zombie, until it is reaped.
         do throws(OperatorError) {
             guard let facts = table.facts(id), try track(facts, data, isChild: true) else {
                 throw OperatorError(.process, "process \(id) not found in /proc", at: program)
             }
         } catch {
-            // Nobody would hold it: it must not go on.
-            LocalRuntime.endChild(id)
+            // Do not leave an untracked process running.
+            LocalRuntime.killChild(id)
             throw error
         }
         return id
     }
 
-    /// Asks a process to end, and makes it end when it has been asked long enough. True when a
-    /// signal was sent. The end itself comes as an exit.
+    /// Sends SIGTERM on the first call, and SIGKILL on a call at least `patience` later. Returns
+    /// whether a signal was sent. The exit is reported through `exits` and `takeEnded`.
     package func stop(_ data: String, patience: Duration) throws(OperatorError) -> Bool {
-        let order: (descriptor: Int32, signal: Int32)? = state.withLock { state in
+        let pending: (descriptor: Int32, signal: Int32)? = state.withLock { state in
             guard var running = state.running[data] else { return nil }
             defer { state.running[data] = running }
-            guard let asked = running.terminated else {
+            guard let terminated = running.terminated else {
                 running.terminated = monotonicNow()
                 return (running.descriptor, SIGTERM)
             }
-            guard running.killed == nil, monotonicNow() - asked >= patience else { return nil }
+            guard running.killed == nil, monotonicNow() - terminated >= patience else { return nil }
             running.killed = monotonicNow()
             return (running.descriptor, SIGKILL)
         }
-        guard let order else { return false }
-        let result = clinux_pidfd_signal(order.descriptor, order.signal)
-        // ESRCH: it has ended, and the exit is on its way.
+        guard let pending else { return false }
+        let result = clinux_pidfd_signal(pending.descriptor, pending.signal)
+        // ESRCH: the process has already exited, and its exit is about to be reported.
         guard result == 0 || result == -ESRCH else {
             throw OperatorError(
                 .process,
@@ -246,7 +245,7 @@ package final class LocalRuntime: ProcessHost {
         return true
     }
 
-    /// Sends a signal of somebody else's to a member, as an accident would.
+    /// Signals a member to inject a fault. A resulting exit is not recorded as requested.
     package func signal(_ data: String, _ signal: Int32) throws(OperatorError) {
         guard let descriptor = state.withLock({ $0.running[data]?.descriptor }) else {
             throw OperatorError(.process, "no member is running on this data directory", at: data)
@@ -258,8 +257,8 @@ package final class LocalRuntime: ProcessHost {
         }
     }
 
-    /// Stops processes and waits until the kernel has shown that each has ended (safety rule 12).
-    /// One that cannot be stopped keeps none of the others from being stopped.
+    /// Stops processes and waits until the kernel confirms each exit (safety rule 12, proven
+    /// stopped). A failure to stop one does not prevent stopping the others.
     package func stopAll(_ data: [String], patience: Duration) async throws(OperatorError) {
         var failure: OperatorError?
         for directory in data {
@@ -271,7 +270,7 @@ package final class LocalRuntime: ProcessHost {
         }
         for directory in data {
             do throws(OperatorError) {
-                try await awaitEnd(directory, patience)
+                try await awaitExit(directory, patience)
             } catch {
                 failure = failure ?? error
             }
@@ -279,7 +278,8 @@ package final class LocalRuntime: ProcessHost {
         if let failure { throw failure }
     }
 
-    /// Ends members that a process which is gone has left, with data below a folder.
+    /// Stops the members with data below `folder` that were left running by a process that has
+    /// exited. Throws if a foreign process is using a data directory there.
     package static func endLeftOvers(
         below folder: String,
         of state: StateDirectory
@@ -293,7 +293,7 @@ package final class LocalRuntime: ProcessHost {
         }
     }
 
-    private func awaitEnd(_ data: String, _ patience: Duration) async throws(OperatorError) {
+    private func awaitExit(_ data: String, _ patience: Duration) async throws(OperatorError) {
         guard let ended = state.withLock({ $0.running[data]?.ended }) else { return }
         if await ended.wait(atMost: patience) { return }
         _ = try stop(data, patience: .zero)
@@ -307,7 +307,7 @@ package final class LocalRuntime: ProcessHost {
         }
     }
 
-    private static func endChild(_ id: Int32) {
+    private static func killChild(_ id: Int32) {
         kill(id, SIGKILL)
         while waitpid(id, nil, 0) < 0, errno == EINTR {}
     }
@@ -319,8 +319,8 @@ package final class LocalRuntime: ProcessHost {
         }
     }
 
-    /// Why a process that uses a member's data directory is not taken as ours.
-    private func objection(to process: ProcessFacts, _ all: [ProcessFacts]) -> String? {
+    /// Why a process that uses a member's data directory must not be reattached; nil if it can be.
+    private func reattachBlocker(for process: ProcessFacts, _ all: [ProcessFacts]) -> String? {
         let who = "process \(process.id) (\(table.program(process)))"
         guard process.userID == geteuid() else {
             return "\(who) of another user is using the data directory"
@@ -335,7 +335,7 @@ package final class LocalRuntime: ProcessHost {
         return nil
     }
 
-    /// Takes hold of a process; false when it is gone, or its number is somebody else's by now.
+    /// Starts tracking a process. Returns false if it no longer exists or its pid has been reused.
     private func track(
         _ process: ProcessFacts,
         _ data: String,
@@ -350,7 +350,7 @@ package final class LocalRuntime: ProcessHost {
                 at: data
             )
         }
-        // The descriptor names a process for ever; now see that it is the one we meant.
+        // The pid may have been reused before the pidfd was opened, so recheck the start time.
         guard let again = table.facts(process.id), again.startTicks == process.startTicks else {
             close(descriptor)
             return false
@@ -359,7 +359,7 @@ package final class LocalRuntime: ProcessHost {
         let watch: FileEvents.Key
         do throws(OperatorError) {
             watch = try events.watch(descriptor) { [weak self] in
-                self?.sawEnd(of: process.id, data)
+                self?.handleExit(of: process.id, data)
             }
         } catch {
             close(descriptor)
@@ -373,8 +373,10 @@ package final class LocalRuntime: ProcessHost {
             isChild: isChild,
             ended: ended
         )
-        // The end of one before it may not have been told yet.
-        if let before = state.withLock({ $0.running[data]?.facts.id }) { sawEnd(of: before, data) }
+        // The exit of the previous process on this directory may not have been handled yet.
+        if let before = state.withLock({ $0.running[data]?.facts.id }) {
+            handleExit(of: before, data)
+        }
         let isFirst = state.withLock { state in
             guard state.running[data] == nil else { return false }
             state.running[data] = running
@@ -390,15 +392,16 @@ package final class LocalRuntime: ProcessHost {
                 remedy: "stop process \(process.id)"
             )
         }
-        // It may have ended, and been reported, before the entry was there.
+        // The process may have exited, and its handler run, before the entry was added.
         if isChild || clinux_pidfd_signal(descriptor, 0) == -ESRCH {
-            sawEnd(of: process.id, data)
+            handleExit(of: process.id, data)
         }
         return true
     }
 
-    /// The pidfd is readable: the process has ended.
-    private func sawEnd(of id: Int32, _ data: String) {
+    /// Records the exit of a tracked process and stops tracking it. Does nothing for a child that
+    /// is still running.
+    private func handleExit(of id: Int32, _ data: String) {
         let ended: Running? = state.withLock { state in
             guard let running = state.running[data], running.facts.id == id else { return nil }
             guard let status = ExitStatus(reaping: running.descriptor) else { return nil }
@@ -422,9 +425,12 @@ package final class LocalRuntime: ProcessHost {
 }
 
 extension ExitStatus {
-    /// How a process ended; nil while it has not. Only its parent can know more than that it did,
-    /// and who is the parent the kernel knows best: a runtime may have been opened a second time in
-    /// the process that started the member, and a child that nobody waits for stays a zombie.
+    /// Reaps a child and returns its status; nil if it is still running. Only the parent can get an
+    /// exit status, so any other process yields `unseen`.
+    ///
+    /// The kernel decides whether the process is a child, rather than `isChild`: a second runtime
+    /// may have been created in the process that started the member, and a child that is never
+    /// reaped stays a zombie.
     init?(reaping descriptor: Int32) {
         var result = clinux_exit()
         switch unsafe clinux_pidfd_reap(descriptor, &result) {
@@ -435,7 +441,7 @@ extension ExitStatus {
     }
 }
 
-/// `clinux_spawn` with Swift's texts.
+/// Calls `clinux_spawn` with Swift strings. Returns the pid, or a negated error number.
 func spawn(
     _ program: String,
     _ arguments: [String],

@@ -1,10 +1,9 @@
 package import DiskIO
 
-/// Counts the lines with certain words that a growing log gains from when it is first looked at.
+/// Counts the matching lines appended to a log, starting from the first call.
 ///
-/// A look costs one call while nothing was written. What the log had before, what is moved away
-/// between two looks and all but the end of a large gain is not counted: it is a measure, no
-/// record.
+/// A call costs one `stat` if nothing was written. The count is approximate: it omits earlier
+/// content, lines rotated away between two calls, and all but the last 256 KiB of a large append.
 package struct LogCounter {
     private var file: FileStatus?
     /// The next line begins here.
@@ -14,14 +13,14 @@ package struct LogCounter {
 
     package init() {}
 
-    /// The lines with any of the words since the last call; none from a log that cannot be read.
+    /// The number of new lines that contain any of `words`; 0 if the log cannot be read.
     package mutating func count(_ words: [String], in path: String, on disk: any Disk) -> Int {
         guard let status = try? disk.status(path) else { return 0 }
         let isKnown = file?.device == status.device && file?.inode == status.inode
         let isFirst = file == nil
         file = status
         if isFirst { offset = status.size }
-        // Another run's file, or one that was cut.
+        // The log was rotated by a restart, or truncated.
         if !isFirst && !isKnown || status.size < offset { offset = 0 }
         guard status.size > offset else { return 0 }
         offset = max(offset, status.size - Int64(LogCounter.longestRead))

@@ -6,29 +6,30 @@ import Planning
 import Synchronization
 import SystemClock
 
-/// Looks at the processes of the machine, for whoever must not wait for a file system that hangs,
-/// or for a process that waits for one.
+/// Scans the machine's processes without blocking on a hung file system, or on a process that is
+/// stuck on one.
 ///
-/// A thread of its own does that. When something gives it no answer another begins anew, for which
-/// nothing is known of that process, or of that disk, until the first has its answer.
+/// Each scan runs on its own thread. If a query times out, a new scan starts. Scans skip that disk
+/// or process until the blocked query returns.
 final class Lookout: Sendable {
     private let table: ProcessTable
     private let identity: @Sendable (String) -> FileIdentity?
     private let names: @Sendable (String) -> [String]?
     private let command: @Sendable (Int32) -> [UInt8]?
-    /// What gives no answer. Disks, each as what members on it have in common: the folder that
-    /// their links lead to, the folder of all members, or the directory of one. Processes, by
-    /// `/proc/ID`: only the lock on its data tells of such a member.
-    private let hanging = Mutex<Set<String>>([])
+    /// The disks and processes with a blocked query. A disk is identified by a path that its
+    /// members share: the directory that their symlinks point into, the cluster's `members`
+    /// directory, or a single member's directory. A process is identified by `/proc/PID`; while it
+    /// is skipped, only the lock on its data shows that such a member is running.
+    private let hung = Mutex<Set<String>>([])
 
-    /// For one path.
-    private static let patience = Duration.seconds(2)
-    /// For everything, where it is no path that hangs.
-    private static let limit = Duration.seconds(30)
+    /// The timeout for one query.
+    private static let queryTimeout = Duration.seconds(2)
+    /// The timeout for the whole scan, including retries, in case no single query is to blame.
+    private static let scanTimeout = Duration.seconds(30)
 
     /// - Parameters:
-    ///   - identity: Finds what a path leads to; nil where that cannot be told.
-    ///   - names: Lists a folder; nil where that cannot be done.
+    ///   - identity: Returns a path's device and inode; nil if they cannot be determined.
+    ///   - names: Lists a directory; nil on failure.
     ///   - command: Reads a process's command line.
     init(
         _ table: ProcessTable,
@@ -42,22 +43,22 @@ final class Lookout: Sendable {
         self.names = names
     }
 
-    /// What one thread is at.
-    private final class Look: Sendable {
-        let question = Mutex<(disk: String, since: Duration, isGivenUp: Bool)?>(nil)
+    /// The progress and result of one scan thread.
+    private final class Scan: Sendable {
+        let query = Mutex<(disk: String, since: Duration, isAbandoned: Bool)?>(nil)
         let users = Mutex<Result<[String: [ProcessFacts]], OperatorError>?>(nil)
         let end = DispatchSemaphore(value: 0)
     }
 
-    /// The processes that use a data directory below the state directory, by that directory.
+    /// The processes that use a data directory below the state directory, keyed by data directory.
     func users() throws(OperatorError) -> [String: [ProcessFacts]] {
-        let begun = monotonicNow()
-        while monotonicNow() - begun < Lookout.limit {
-            let look = begin()
-            while look.end.wait(timeout: .now() + .milliseconds(200)) == .timedOut {
-                if givesUp(look) || monotonicNow() - begun >= Lookout.limit { break }
+        let started = monotonicNow()
+        while monotonicNow() - started < Lookout.scanTimeout {
+            let scan = begin()
+            while scan.end.wait(timeout: .now() + .milliseconds(200)) == .timedOut {
+                if abandonIfHung(scan) || monotonicNow() - started >= Lookout.scanTimeout { break }
             }
-            if let users = look.users.withLock(\.self) { return try users.get() }
+            if let users = scan.users.withLock(\.self) { return try users.get() }
         }
         throw OperatorError(
             .process,
@@ -66,68 +67,68 @@ final class Lookout: Sendable {
         )
     }
 
-    /// Takes note of a disk that hangs; false while none does.
-    private func givesUp(_ look: Look) -> Bool {
-        look.question.withLock { question in
-            guard let at = question, monotonicNow() - at.since >= Lookout.patience else {
+    /// If the scan's current query has timed out, marks its disk as hung and returns true.
+    private func abandonIfHung(_ scan: Scan) -> Bool {
+        scan.query.withLock { query in
+            guard let at = query, monotonicNow() - at.since >= Lookout.queryTimeout else {
                 return false
             }
-            question?.isGivenUp = true
-            hanging.withLock { _ = $0.insert(at.disk) }
+            query?.isAbandoned = true
+            hung.withLock { _ = $0.insert(at.disk) }
             return true
         }
     }
 
-    private func begin() -> Look {
-        let look = Look()
-        let skipped = hanging.withLock(\.self)
+    private func begin() -> Scan {
+        let scan = Scan()
+        let skipped = hung.withLock(\.self)
         DispatchQueue(label: "processes").async { [self] in
             var disks: [String: String] = [:]
-            func ask<Answer>(_ path: String, _ answer: (String) -> Answer?) -> Answer? {
+            func runQuery<Value>(_ path: String, _ body: (String) -> Value?) -> Value? {
                 let place = table.place(of: path)
                 if skipped.contains(place.folder) { return nil }
                 var disk = place.folder
                 if let member = place.member {
-                    // To follow its link is a question to the disk that the link is on.
+                    // Reading the member's symlink can block on the disk that holds the symlink.
                     disk =
                         disks[member]
-                        ?? watched(look, place.folder) { linkTarget(member)?.parent.parent }
+                        ?? timed(scan, place.folder) { linkTarget(member)?.parent.parent }
                         ?? member
                     disks[member] = disk
                 }
                 if skipped.contains(disk) { return nil }
-                return watched(look, disk) { answer(path) }
+                return timed(scan, disk) { body(path) }
             }
-            let questions = ProcessTable.Questions(
-                identity: { ask($0, self.identity) },
-                names: { ask($0, self.names) },
+            let queries = ProcessTable.Questions(
+                identity: { runQuery($0, self.identity) },
+                names: { runQuery($0, self.names) },
                 command: { process in
                     let place = "/proc/\(process)"
                     if skipped.contains(place) { return nil }
-                    return self.watched(look, place) { self.command(process) }
+                    return self.timed(scan, place) { self.command(process) }
                 }
             )
-            let users = Result { () throws(OperatorError) in try table.users(questions) }
-            look.users.withLock { $0 = users }
-            look.end.signal()
+            let users = Result { () throws(OperatorError) in try table.users(queries) }
+            scan.users.withLock { $0 = users }
+            scan.end.signal()
         }
-        return look
+        return scan
     }
 
-    /// Asks a disk something while others see for how long. One that was given up hangs no more
-    /// when the answer comes.
-    private func watched<Answer>(
-        _ look: Look,
+    /// Runs a query and publishes its start time, so that the waiting thread can time it out. When
+    /// an abandoned query finally returns, its disk is no longer marked as hung.
+    private func timed<Value>(
+        _ scan: Scan,
         _ disk: String,
-        _ answer: () -> Answer?
-    ) -> Answer? {
-        look.question.withLock { $0 = (disk, monotonicNow(), false) }
+        _ body: () -> Value?
+    ) -> Value? {
+        scan.query.withLock { $0 = (disk, monotonicNow(), false) }
         defer {
-            look.question.withLock { question in
-                if question?.isGivenUp == true { hanging.withLock { _ = $0.remove(disk) } }
-                question = nil
+            scan.query.withLock { query in
+                if query?.isAbandoned == true { hung.withLock { _ = $0.remove(disk) } }
+                query = nil
             }
         }
-        return answer()
+        return body()
     }
 }

@@ -5,10 +5,10 @@ import StateFiles
 
 /// A member's standard output and error in a file of bounded size.
 ///
-/// At each start the file moves to `.1`, `.1` to `.2` and so on, so that a file holds one run.
-/// While the member runs it holds the descriptor, so a file that grew too large is copied to `.1`
-/// and then cut to nothing; the member writes in append mode and goes on at the new end. What it
-/// writes between the last read and the cut, some microseconds, is lost; a log may lose that.
+/// Each start rotates the file to `.1`, `.1` to `.2` and so on, so a file holds only one run. A
+/// running member keeps the descriptor open, so an oversized file is copied to `.1` and truncated
+/// instead. The member writes in append mode and continues at the new end. Output written in the
+/// microseconds between the last read and the truncation is lost, which is acceptable for a log.
 package struct MemberLog {
     package let path: String
     private let disk: any Disk
@@ -16,14 +16,14 @@ package struct MemberLog {
     private let kept = 4
     private static let mostCopied: Int64 = 64 << 20
 
-    /// - Parameter maxBytes: The size at which a running member's file is cut.
+    /// - Parameter maxBytes: The size above which a running member's log is rotated.
     package init(path: String, disk: any Disk, maxBytes: Int64 = 16 << 20) {
         self.path = path
         self.disk = disk
         self.maxBytes = maxBytes
     }
 
-    /// Moves the files of earlier runs and opens a new one; the caller closes the descriptor.
+    /// Rotates the logs of earlier runs and opens a new one. The caller closes the descriptor.
     package func start() throws(OperatorError) -> Int32 {
         try onDisk { () throws(DiskError) in
             try disk.createDirectory(path.parent)
@@ -38,7 +38,7 @@ package struct MemberLog {
         return descriptor
     }
 
-    /// Makes room when the running member's file has grown too large.
+    /// Copies and truncates a running member's log if it exceeds `maxBytes`.
     package func trim() throws(OperatorError) {
         do throws(DiskError) {
             guard let status = try disk.status(path), status.size > maxBytes else { return }
@@ -49,7 +49,7 @@ package struct MemberLog {
                 try copy(source, to: path + ".1")
             } catch {
                 guard error.kind == .noSpace else { throw error }
-                // The space is worth more than the words.
+                // The disk is full, and freeing space matters more than keeping the log.
                 if try disk.status(path + ".1") != nil { try disk.remove(path + ".1") }
             }
             try source.truncate(to: 0)
@@ -61,7 +61,7 @@ package struct MemberLog {
     private func copy(_ source: any DiskFile, to path: String) throws(DiskError) {
         let copy = try disk.open(path, .create)
         defer { copy.close() }
-        // Members may have run for weeks without an operator: of that the end is enough.
+        // A member may have run for weeks without an operator, so copy only the end of its log.
         let start = max(0, try source.size() - MemberLog.mostCopied)
         var offset = start
         while true {
@@ -72,8 +72,8 @@ package struct MemberLog {
         }
     }
 
-    /// The end of the file; empty when it cannot be read. As much as the stacks that follow what a
-    /// program in Go says last.
+    /// The end of the log; empty if it cannot be read. The default size covers the stack traces
+    /// that a Go program prints after its last message.
     package func tail(bytes: Int = 64 << 10) -> String {
         guard let file = try? disk.open(path, .read) else { return "" }
         defer { file.close() }
@@ -83,7 +83,7 @@ package struct MemberLog {
         return String(decoding: end, as: UTF8.self)
     }
 
-    /// Frees the name `.1`; the oldest file goes.
+    /// Frees the name `.1` by renumbering the rotated logs and deleting the oldest.
     private func shift() throws(DiskError) {
         let oldest = "\(path).\(kept)"
         if try disk.status(oldest) != nil { try disk.remove(oldest) }

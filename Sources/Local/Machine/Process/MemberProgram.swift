@@ -19,22 +19,22 @@ extension ProgramStore {
     }
 }
 
-/// Finds member programs and pins them: members run the operator's own copy, so that a new version
-/// of the package does not change what a restart starts (safety rule 35).
+/// Finds member binaries and pins them. Members run the operator's own copy, so a package upgrade
+/// does not change which binary a restart runs (safety rule 35, inert upgrades).
 package final class MemberProgram: ProgramStore {
     private let folder: String
     private let disk: any Disk
-    /// Where the embedded member is, whether it exists or not.
+    /// The path of the embedded member's binary, which may not exist.
     package let embeddedPath: String
-    /// The hashes of files by what they were then.
+    /// Cached SHA-256 hashes, keyed by path and file status so that a changed file is hashed again.
     private let known = Mutex<[File: String]>([:])
-    /// Held while a copy is made: clusters pin side by side. Whoever has his copy does not wait for
-    /// it, since the source may be on a share that hangs.
-    private let copying = Mutex(())
-    /// What files that were run said then.
+    /// Serializes copies, because clusters pin concurrently. A caller whose copy already exists
+    /// does not take this lock, since a copy may block on a hung network file system.
+    private let copyLock = Mutex(())
+    /// Cached results of `--version`.
     private let versions = Mutex<[File: EtcdVersion]>([:])
-    /// Who did not answer last, and when.
-    private let refusals = Mutex<[File: (error: OperatorError, at: Duration)]>([:])
+    /// The most recent failure to run `--version`, and when it happened.
+    private let versionFailures = Mutex<[File: (error: OperatorError, at: Duration)]>([:])
     private let runner: ToolRunner
 
     private struct File: Hashable {
@@ -42,16 +42,17 @@ package final class MemberProgram: ProgramStore {
         let status: FileStatus
     }
 
-    /// - Parameter embedded: The embedded member; nil: `etcd-member` beside this program.
+    /// - Parameter embedded: The embedded member's binary; nil for the `etcd-member` next to this
+    ///   executable.
     package init(folder: String, embedded: String?, on disk: any Disk, events: FileEvents) {
         self.folder = folder
         runner = ToolRunner(events: events)
-        // Asked now: later a new version may have taken the place of this program.
+        // Resolve the path now, because an upgrade may replace this executable later.
         embeddedPath = memberProgramPath(embedded)
         self.disk = disk
     }
 
-    /// Runs it once, and again when the file has changed.
+    /// Runs the binary with `--version`. The result is cached until the file changes.
     package func version(of source: String) async throws(OperatorError) -> EtcdVersion {
         try checkAccess(source)
         let file: File
@@ -64,19 +65,21 @@ package final class MemberProgram: ProgramStore {
             throw OperatorError(state: error)
         }
         if let version = versions.withLock({ $0[file] }) { return version }
-        if let known = refusals.withLock({ $0[file] }), monotonicNow() - known.at < .seconds(60) {
+        if let known = versionFailures.withLock({ $0[file] }),
+            monotonicNow() - known.at < .seconds(60)
+        {
             throw known.error
         }
-        let words: String
+        let output: String
         do throws(OperatorError) {
-            words = try await runner.answer(of: source, ["--version"], within: .seconds(10))
+            output = try await runner.answer(of: source, ["--version"], within: .seconds(10))
         } catch {
-            // Whoever asks again at once would wait as long.
-            refusals.withLock { $0 = [file: (error, monotonicNow())] }
+            // Cache the failure, because an immediate retry would block for just as long.
+            versionFailures.withLock { $0 = [file: (error, monotonicNow())] }
             throw error
         }
         let prefix = "etcd Version: "
-        let line = words.split(whereSeparator: \.isNewline).first { $0.hasPrefix(prefix) }
+        let line = output.split(whereSeparator: \.isNewline).first { $0.hasPrefix(prefix) }
         guard let version = line.flatMap({ EtcdVersion($0.dropFirst(prefix.count)) }) else {
             throw OperatorError(
                 .binaryMissing,
@@ -110,15 +113,15 @@ package final class MemberProgram: ProgramStore {
         }
     }
 
-    /// Copies the program unless that was done before.
+    /// Copies the binary, unless an intact copy already exists.
     package func pin(_ source: String) throws(OperatorError) -> PinnedBinary {
         try checkAccess(source)
         do throws(DiskError) {
             guard let status = try disk.status(source), !status.isDirectory else {
                 throw DiskError(.other, "execute", source, reason: "is a directory")
             }
-            let pinned = place(try sum(source, status), source)
-            return try isWhole(pinned) ? pinned : try copy(source, status)
+            let pinned = pinnedBinary(try sum(source, status), source)
+            return try isIntact(pinned) ? pinned : try copy(source, status)
         } catch {
             throw OperatorError(state: error)
         }
@@ -130,7 +133,7 @@ package final class MemberProgram: ProgramStore {
     ) throws(OperatorError) -> String {
         let path = "\(folder)/\(pinned.program)"
         do throws(DiskError) {
-            if try isWhole(pinned) { return path }
+            if try isIntact(pinned) { return path }
             if let status = try disk.status(source), !status.isDirectory,
                 try sum(source, status) == pinned.sha256, try copy(source, status) == pinned
             {
@@ -149,26 +152,27 @@ package final class MemberProgram: ProgramStore {
         )
     }
 
-    private func place(_ sum: String, _ source: String) -> PinnedBinary {
+    private func pinnedBinary(_ sum: String, _ source: String) -> PinnedBinary {
         let name = source.lastComponent
         return PinnedBinary(program: "\(name)-\(sum.prefix(16))/\(name)", sha256: sum)
     }
 
-    private func isWhole(_ pinned: PinnedBinary) throws(DiskError) -> Bool {
+    private func isIntact(_ pinned: PinnedBinary) throws(DiskError) -> Bool {
         let path = "\(folder)/\(pinned.program)"
         guard let status = try disk.status(path), !status.isDirectory else { return false }
         return try sum(path, status) == pinned.sha256
     }
 
     private func copy(_ source: String, _ status: FileStatus) throws(DiskError) -> PinnedBinary {
-        try copying.withLock { _ throws(DiskError) in
-            // Another may have made it meanwhile.
-            let pinned = place(try sum(source, status), source)
-            return try isWhole(pinned) ? pinned : try makeCopy(source, status)
+        try copyLock.withLock { _ throws(DiskError) in
+            // Another caller may have made the copy while this one waited for the lock.
+            let pinned = pinnedBinary(try sum(source, status), source)
+            return try isIntact(pinned) ? pinned : try makeCopy(source, status)
         }
     }
 
-    /// The copy is named by its own hash, never by that of a source that may change meanwhile.
+    /// Names the copy after its own hash, never the source's, since the source may change
+    /// meanwhile.
     private func makeCopy(
         _ source: String,
         _ status: FileStatus
@@ -182,15 +186,15 @@ package final class MemberProgram: ProgramStore {
         defer { to.close() }
         try to.fill(from: from)
         try to.sync()
-        // A program that is open for writing cannot be executed.
+        // A binary that is open for writing cannot be executed.
         to.close()
         guard try disk.status(source) == status else {
             throw DiskError(.other, "copy", source, reason: "the file changed while being copied")
         }
-        let pinned = place(try sha256(temporary), source)
+        let pinned = pinnedBinary(try sha256(temporary), source)
         let path = "\(folder)/\(pinned.program)"
         try disk.createDirectory(path.parent)
-        // Before the binary, whose presence says that the copy is complete.
+        // Copy the libraries first: the binary's presence marks the copy as complete.
         try BundledRuntime(of: source, on: disk).copy(into: path.parent)
         try disk.rename(temporary, to: path)
         try disk.syncDirectory(path.parent)

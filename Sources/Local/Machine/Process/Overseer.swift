@@ -1,14 +1,14 @@
-/// Whoever looks after a process that this operator has not started.
+/// Detects whether a supervisor would restart a process that this operator did not start.
 ///
-/// A member that has left its cluster ends. Started again it would find no place, and an overseer
-/// that does so for ever is what people are woken by, so nobody is taken over from one.
+/// A member exits when it is removed from its cluster, and cannot rejoin. A supervisor would
+/// restart it in an endless crash loop and trigger alerts, so supervised members are not adopted.
 package enum Overseer {
-    /// Processes that start their children again.
+    /// The process names of supervisors that restart their children.
     private static let known: Set<String> = [
         "supervisord", "runsv", "s6-supervise", "monit", "circusd", "god",
     ]
 
-    /// Why whoever listens at a URL cannot be taken over; nil when it can.
+    /// Why the process listening at `url` cannot be adopted; nil if it can.
     @Sendable package static func objection(to url: String) -> String? {
         guard let port = url.split(separator: ":").last.flatMap({ Int($0) }),
             let process = PortHolder().process(on: port)

@@ -1,10 +1,10 @@
 import Glibc
 
-/// Reads what the kernel shows as files: they have no size, so they are read until they end.
+/// Accesses kernel pseudo-files. They report no size, so they are read until end of file.
 package enum ProcFile {
     static let maxSize = 64 << 20
 
-    /// Nil when it is absent or may not be read.
+    /// Nil if the file is missing or unreadable.
     static func read(_ path: String) -> [UInt8]? {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return nil }
@@ -21,13 +21,14 @@ package enum ProcFile {
         return bytes
     }
 
-    /// A process's command line, each word ended by a zero. The kernel reads it from the process's
-    /// own memory, and waits for as long as that is held: by one that waits for a disk, for ever.
+    /// A process's command line, as NUL-terminated arguments. The kernel reads it from the
+    /// process's memory and waits for the lock on that memory, so this can block indefinitely if
+    /// the process is stuck on a disk.
     @Sendable package static func command(_ process: Int32) -> [UInt8]? {
         read("/proc/\(process)/cmdline")
     }
 
-    /// Where that is not allowed nothing happens.
+    /// Best effort: errors, such as a lack of permission, are ignored.
     static func write(_ text: String, to path: String) {
         let descriptor = unsafe open(path, O_WRONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return }

@@ -3,31 +3,31 @@ package import Planning
 
 /// Runs member processes, each identified by its data directory.
 package protocol ProcessHost: Sendable {
-    /// Looks for members that run although nobody here started them. Returns how many were found
-    /// now that were not known.
+    /// Scans for running members that this host did not start, and reattaches them. Returns the
+    /// number of newly reattached processes.
     ///
-    /// - Parameter age: A look that is no older than this will do.
+    /// - Parameter age: The maximum age of a previous scan that may be reused.
     @discardableResult
     func adopt(ifOlderThan age: Duration) throws(OperatorError) -> Int
 
-    /// What runs for a data directory.
+    /// The state of the process, if any, that is using a data directory.
     func process(using data: String) -> ProcessState
 
-    /// The process was asked to end and has not done so yet.
+    /// Whether the process was asked to stop and has not exited yet.
     func isStopping(_ data: String) -> Bool
 
-    /// When it was killed for not having done so, on the monotonic clock; nil: it was not.
+    /// When the process was killed for not stopping in time, on the monotonic clock; otherwise nil.
     func killedAt(_ data: String) -> Duration?
 
-    /// The ends of processes since the last call, oldest first.
+    /// Removes and returns the exits recorded since the last call, oldest first.
     func takeEnded(_ data: String) -> [EndedProcess]
 
-    /// The data directories below a directory for which a process runs, ours or not.
+    /// The data directories below `directory` that a managed or foreign process is using.
     func users(below directory: String) -> [String]
 
-    /// Starts a program that uses a data directory, unless any process uses it already.
+    /// Starts a binary on a data directory. Throws if any process is already using the directory.
     ///
-    /// - Parameter log: The file that gets its output.
+    /// - Parameter log: The file that receives the process's output.
     /// - Returns: The process id.
     @discardableResult
     func start(
@@ -37,25 +37,25 @@ package protocol ProcessHost: Sendable {
         log: String
     ) throws(OperatorError) -> Int32
 
-    /// Asks a process to end, and makes it end when it has been asked for that long. True when
-    /// something was done. That it has ended shows in `takeEnded`.
+    /// Asks a process to stop, and kills it on a call at least `patience` later. Returns whether
+    /// this call did either. The exit is reported by `takeEnded`.
     func stop(_ data: String, patience: Duration) throws(OperatorError) -> Bool
 }
 
 extension ProcessHost {
-    /// Of processes that end when they are killed.
+    /// The default for hosts whose processes always exit as soon as they are killed.
     package func killedAt(_ data: String) -> Duration? { nil }
 }
 
-/// A process that ended, as far as it is known.
+/// What is known about a process's exit.
 package struct EndedProcess: Hashable, Sendable {
     package let status: ExitStatus
     /// On the monotonic clock.
     package let at: Duration
     package let ranFor: Duration
-    /// It was our own child.
+    /// Whether this host spawned the process, rather than reattaching it.
     package let witnessed: Bool
-    /// It had been asked to end.
+    /// Whether the process had been asked to stop.
     package let wasAsked: Bool
 
     package init(

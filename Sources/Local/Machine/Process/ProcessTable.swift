@@ -3,18 +3,18 @@ import DiskIO
 import Glibc
 package import Planning
 
-/// What `/proc` tells of one process. Id and start time together name a process for ever (until
-/// the machine starts anew, when all are gone).
+/// A process as reported by `/proc`. The pid and start time together identify it uniquely until the
+/// next reboot, which no process survives.
 struct ProcessFacts: Hashable, Sendable {
     let id: Int32
-    /// Clock ticks since the machine started.
+    /// The start time, in clock ticks since boot.
     let startTicks: UInt64
-    /// It has ended and only its exit status is left.
+    /// The process has exited but has not been reaped.
     let isZombie: Bool
     let arguments: [String]
     let userID: UInt32?
 
-    /// The value of a `--name=value` or `--name value` argument; the last one counts.
+    /// The value of a `--name=value` or `--name value` argument. The last occurrence wins.
     func argument(_ name: String) -> String? {
         var value: String?
         for (index, text) in arguments.enumerated() {
@@ -30,18 +30,17 @@ struct ProcessFacts: Hashable, Sendable {
     }
 }
 
-/// The machine's processes, read from `/proc`, and which of them are members of one state
-/// directory.
+/// Reads the machine's processes from `/proc` and finds the members of one state directory.
 ///
-/// Paths on a command line are words of another process: it may see another file system (a
-/// container), or the directory may have been moved since. So a member is known by what its paths
-/// lead to, as it sees them: the device and inode of the data directory, or of a folder above it,
-/// and of its program.
+/// A path on another process's command line cannot be compared as text: the process may see a
+/// different file system (in a container), or the directory may have been moved. So a member is
+/// identified by device and inode, resolved in its own view of the file system: those of its data
+/// directory or an ancestor, and those of its binary.
 struct ProcessTable: Sendable {
     private let root = "/proc"
-    /// The folder of all clusters, without symbolic links.
+    /// The directory that holds all clusters, with symlinks resolved.
     private let clusters: String
-    /// The folder of the pinned programs.
+    /// The directory of the pinned binaries.
     private let programs: String
 
     init(stateDirectory: String) {
@@ -49,12 +48,12 @@ struct ProcessTable: Sendable {
         programs = stateDirectory + "/bin"
     }
 
-    /// All processes that do not vanish while we look.
-    private func all(_ ask: Questions) throws(OperatorError) -> [ProcessFacts] {
+    /// All processes, except those that disappear during the scan.
+    private func all(_ queries: Questions) throws(OperatorError) -> [ProcessFacts] {
         let found: [ProcessFacts]
         do throws(DiskError) {
             found = try FileDisk().list(root).compactMap { Int32($0) }.sorted()
-                .compactMap { facts($0, ask.command) }
+                .compactMap { facts($0, queries.command) }
         } catch {
             throw OperatorError(
                 .process,
@@ -63,7 +62,7 @@ struct ProcessTable: Sendable {
                 remedy: "mount /proc"
             )
         }
-        // A list without ourselves is not to be believed: members could be missing from it too.
+        // A list that lacks this process is incomplete, and could be missing members too.
         guard found.contains(where: { $0.id == getpid() }) else {
             throw OperatorError(
                 .process,
@@ -75,37 +74,38 @@ struct ProcessTable: Sendable {
         return found
     }
 
-    /// What may get no answer for long, or none at all: of a path and of a process.
+    /// The queries about paths and processes that may block for a long time, or indefinitely.
     struct Questions {
-        /// What it leads to.
+        /// Returns a path's device and inode.
         let identity: (String) -> FileIdentity?
-        /// The names in a folder.
+        /// Lists a directory.
         let names: (String) -> [String]?
-        /// A process's command line, each word ended by a zero.
+        /// Reads a process's command line, as NUL-terminated arguments.
         let command: (Int32) -> [UInt8]?
     }
 
-    /// The processes that use a data directory below the state directory, by that directory.
+    /// The processes that use a data directory below the state directory, keyed by data directory.
     ///
-    /// - Parameter ask: Of a path of which nothing is known the words count.
-    func users(_ ask: Questions) throws(OperatorError) -> [String: [ProcessFacts]] {
+    /// A path that `queries` cannot resolve is compared as text.
+    func users(_ queries: Questions) throws(OperatorError) -> [String: [ProcessFacts]] {
         var found: [String: [ProcessFacts]] = [:]
-        let place = DataPlace(clusters: clusters, ask)
-        for process in try all(ask) where !process.isZombie {
+        let resolver = DataDirectoryResolver(clusters: clusters, queries)
+        for process in try all(queries) where !process.isZombie {
             guard let text = process.argument("data-dir"), !text.isEmpty else { continue }
-            let seen = path(text, of: process.id)
-            if let data = place.data(seen, below: "\(root)/\(process.id)/root", ask.identity) {
+            let dataPath = path(text, of: process.id)
+            let view = "\(root)/\(process.id)/root"
+            if let data = resolver.data(dataPath, below: view, queries.identity) {
                 found[data, default: []].append(process)
             }
         }
         return found
     }
 
-    /// What a path is in, by its words alone: the folder of a cluster's members, and the member.
-    /// The path itself where it is in none.
+    /// The `members` directory and the member's directory that contain a path, determined without
+    /// accessing the disk. Returns the path itself and nil if it is in no `members` directory.
     func place(of path: String) -> (folder: String, member: String?) {
         var words = path.split(separator: "/")
-        // As the process sees it.
+        // Strip `/proc/PID/root` to get the path as the process sees it.
         if path.hasPrefix("\(root)/"), words.count > 3, words[2] == "root" { words.removeFirst(3) }
         let depth = clusters.split(separator: "/").count + 3
         let folder = "/" + words.prefix(depth).joined(separator: "/")
@@ -113,7 +113,7 @@ struct ProcessTable: Sendable {
         return (folder, words.count > depth ? "\(folder)/\(words[depth])" : nil)
     }
 
-    /// The process runs one of the programs of this state directory.
+    /// Whether the process runs one of this state directory's pinned binaries.
     func runsOurProgram(_ id: Int32) -> Bool {
         let link = "\(root)/\(id)/exe"
         guard let program = FileIdentity(of: link) else { return false }
@@ -121,8 +121,8 @@ struct ProcessTable: Sendable {
             fileNames("\(programs)/\(folder)").map { "\(programs)/\(folder)/\($0)" }
         }
         if copies.contains(where: { FileIdentity(of: $0) == program }) { return true }
-        // A copy that was removed has no path to compare; then its former one must do, which the
-        // kernel keeps up to date, for a process that sees the same file system.
+        // A deleted binary cannot be found in the directory. Fall back to its former path, which
+        // the kernel keeps up to date, provided that the process is in the same mount namespace.
         let own = linkTarget("\(root)/self/ns/mnt")
         guard let text = linkTarget(link), text.hasSuffix(" (deleted)"), own != nil else {
             return false
@@ -130,14 +130,14 @@ struct ProcessTable: Sendable {
         return text.hasPrefix(programs + "/") && linkTarget("\(root)/\(id)/ns/mnt") == own
     }
 
-    /// The process still runs its program. One that is ending has given up its memory, and with it
-    /// its command line, before it is a zombie.
+    /// Whether the process is still running. An exiting process releases its memory, and with it
+    /// its command line, before it becomes a zombie.
     func isAlive(_ process: ProcessFacts) -> Bool {
         guard let now = facts(process.id) else { return false }
         return now.startTicks == process.startTicks && !now.isZombie && !now.arguments.isEmpty
     }
 
-    /// The program's file, for messages.
+    /// The path of the process's binary, for messages.
     func program(_ process: ProcessFacts) -> String {
         linkTarget("\(root)/\(process.id)/exe") ?? process.arguments.first ?? "?"
     }
@@ -151,7 +151,8 @@ struct ProcessTable: Sendable {
         else {
             return nil
         }
-        // After the name, which may contain anything, come the state and, 19 further, the start.
+        // The name may contain any character. The state follows it, and the start time is 19 fields
+        // after the state.
         let fields = line[line.index(after: close)...].split(separator: " ")
         guard fields.count > 19, let start = UInt64(fields[19]) else { return nil }
         let words = command(id) ?? []
@@ -167,36 +168,36 @@ struct ProcessTable: Sendable {
         )
     }
 
-    /// A path on a process's command line, from that process's root.
+    /// Resolves a path on a process's command line against that process's working directory.
     private func path(_ text: String, of id: Int32) -> String {
         if text.hasPrefix("/") { return text }
         return "\(linkTarget("\(root)/\(id)/cwd") ?? "")/\(text)"
     }
 
     private func fileNames(_ folder: String) -> [String] {
-        // What cannot be listed holds no program that could be compared.
+        // A directory that cannot be listed has no binaries to compare.
         (try? FileDisk().list(folder)) ?? []
     }
 }
 
-/// Finds the data directory below one folder of clusters that a path means.
-private struct DataPlace {
+/// Maps a path on a command line to a data directory below the clusters directory.
+private struct DataDirectoryResolver {
     private let clusters: String
     private let identity: FileIdentity?
-    /// The data directories that are reached otherwise, when some folder is a symbolic link.
+    /// The data directories by device and inode, to recognize those reached through a symlink.
     private let known: [FileIdentity: String]
 
-    init(clusters: String, _ ask: ProcessTable.Questions) {
+    init(clusters: String, _ queries: ProcessTable.Questions) {
         self.clusters = clusters
-        identity = ask.identity(clusters)
+        identity = queries.identity(clusters)
         var known: [FileIdentity: String] = [:]
-        // What cannot be listed cannot be found this way; its path is compared all the same.
+        // Members in a directory that cannot be listed can still be matched by path.
         func folders(_ path: String) -> [String] {
-            (ask.names(path) ?? []).map { "\(path)/\($0)" }
+            (queries.names(path) ?? []).map { "\(path)/\($0)" }
         }
         for cluster in folders(clusters).flatMap(folders) {
             for member in folders(cluster + "/members") {
-                if let identity = ask.identity(member + "/data") {
+                if let identity = queries.identity(member + "/data") {
                     known[identity] = member + "/data"
                 }
             }
@@ -204,9 +205,9 @@ private struct DataPlace {
         self.known = known
     }
 
-    /// The directory as we name it; nil when it is none of ours.
+    /// The operator's path for the data directory; nil if it is outside this state directory.
     ///
-    /// - Parameter view: Through which the process's files are seen.
+    /// - Parameter view: The process's root directory, `/proc/PID/root`.
     func data(
         _ path: String,
         below view: String,
@@ -217,26 +218,26 @@ private struct DataPlace {
             if name == ".." { _ = names.popLast() } else { names.append(name) }
         }
         guard identify(view) != nil else {
-            // It may not be looked into: its words are all there is, and it is not ours.
+            // The process's root is inaccessible, so it is not managed. Compare the path as text.
             let text = "/" + names.joined(separator: "/")
             return text.hasPrefix(clusters + "/") ? text : nil
         }
         let full = "\(view)/\(names.joined(separator: "/"))"
         if let identity = identify(full), let data = known[identity] { return data }
-        // The directory itself may have been removed under its process.
+        // The data directory may have been deleted while in use, so try its ancestors.
         for count in stride(from: names.count - 1, to: 0, by: -1) {
             let above = "\(view)/\(names[..<count].joined(separator: "/"))"
             guard let found = identify(above), found == identity else { continue }
             return "\(clusters)/\(names[count...].joined(separator: "/"))"
         }
-        // Nobody could tell what the folder of all clusters is: the words are all there is.
+        // If the clusters directory could not be identified, compare the path as text.
         let text = "/" + names.joined(separator: "/")
         return identity == nil && text.hasPrefix(clusters + "/") ? text : nil
     }
 }
 
 extension FileIdentity {
-    /// What a path leads to, links followed; nil when that cannot be told.
+    /// The device and inode of a path, following symlinks; nil if `stat` fails.
     package init?(of path: String) {
         var info = stat()
         guard unsafe stat(path, &info) == 0 else { return nil }

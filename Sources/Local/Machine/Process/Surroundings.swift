@@ -1,16 +1,16 @@
 import DiskIO
 
-/// What may end the members together with the operator: the unit of systemd or the container that
-/// it runs in. Members have sessions of their own, but leave neither.
+/// The systemd unit or container that a process runs in, which may stop the members together with
+/// the operator. Members have their own sessions, but stay in the operator's unit and container.
 package struct Surroundings: Hashable, Sendable {
-    /// The service of systemd, such as `etcd-operator.service`.
+    /// The systemd service, such as `etcd-operator.service`.
     let unit: String?
-    /// Nil when its files cannot be found.
+    /// Nil if there is no unit, or its unit files cannot be found.
     let settings: UnitSettings?
-    /// The container ends when this process does.
+    /// Whether the container stops when this process exits.
     let endsContainer: Bool
 
-    /// What is around another process of this machine: only its unit is told.
+    /// Inspects another process on this machine. Detects only its unit, not its container.
     init(of process: Int32) {
         self.init(
             cgroup: ProcFile.text("/proc/\(process)/cgroup") ?? "",
@@ -27,7 +27,7 @@ package struct Surroundings: Hashable, Sendable {
         return names.sorted().map { "\(folder)/\($0)" }
     }
 
-    /// Those of this process.
+    /// Inspects the current process.
     package init() {
         let marks = ["/.dockerenv", "/run/.containerenv"]
         let isContainer =
@@ -47,12 +47,12 @@ package struct Surroundings: Hashable, Sendable {
     }
 
     /// - Parameters:
-    ///   - cgroup: As in cgroups(7): a line for each hierarchy, the path after its second colon.
-    ///   - status: As in proc(5), for the process and its parent.
-    ///   - isContainer: Whether something says that this is one.
-    ///   - ownFolders: Where services of this user's own have their files.
-    ///   - files: The files in a directory; none when it is not there.
-    ///   - text: What a file says, nil when there is none.
+    ///   - cgroup: As in cgroups(7): one line per hierarchy, with the path after the second colon.
+    ///   - status: `/proc/PID/status` as in proc(5), for the pid, parent and session.
+    ///   - isContainer: Whether a marker file or environment variable indicates a container.
+    ///   - ownFolders: The directories that hold the current user's own unit files.
+    ///   - files: Lists the paths in a directory; empty if it does not exist.
+    ///   - text: Reads a file; nil if it does not exist.
     package init(
         cgroup: String,
         status: String,
@@ -69,12 +69,12 @@ package struct Surroundings: Hashable, Sendable {
             return UnitSettings(of: unit, in: folders, files: files, text: text)
         }
         let numbers = ["Pid:", "PPid:", "NSsid:"].map { Surroundings.number($0, in: status) }
-        // A child in the session of the main process is what a small init or a shell waits for;
-        // one that lost its parent has another session.
+        // A minimal init or a shell as pid 1 waits for a child in its own session, and exits with
+        // it. An orphan that was reparented to pid 1 is in a different session.
         endsContainer = numbers[0] == 1 || (isContainer && numbers[1] == 1 && numbers[2] == 1)
     }
 
-    /// What to tell whoever starts an operator here; empty when members outlive it.
+    /// Warnings for the user who starts an operator here; empty if the members would outlive it.
     package var warnings: [String] {
         var warnings: [String] = []
         if endsContainer {
@@ -109,7 +109,7 @@ package struct Surroundings: Hashable, Sendable {
         return warnings
     }
 
-    /// Those in which systemd looks first come first.
+    /// systemd's unit search path, highest precedence first.
     private static func folders(_ kind: String) -> [String] {
         [
             "/etc/systemd/\(kind)", "/run/systemd/transient", "/run/systemd/\(kind)",
@@ -117,7 +117,8 @@ package struct Surroundings: Hashable, Sendable {
         ]
     }
 
-    /// The innermost service; the one that holds a user's session is no one's own.
+    /// The innermost unit, if it is a service. `user@.service` does not count, because it holds a
+    /// user's whole session.
     private static func unit(_ cgroup: String) -> String? {
         let lines = cgroup.split(separator: "\n").map {
             $0.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false).map(
@@ -140,31 +141,31 @@ package struct Surroundings: Hashable, Sendable {
     }
 }
 
-/// What the files of a service say about the end of its processes, as systemd.unit(5) reads them:
-/// the first file of the unit's name, then every file of its drop-in directories; the last word
-/// counts.
+/// The settings of a service that govern how its processes are stopped and restarted. They are read
+/// as in systemd.unit(5): the first unit file found, then every drop-in file. The last assignment
+/// wins.
 struct UnitSettings: Hashable, Sendable {
     private(set) var killMode = "control-group"
-    /// When a process that has ended is started again.
+    /// The value of `Restart=`.
     private(set) var restart = "no"
     private var policy = ""
     private var isDelegated = false
 
-    /// systemd's own default depends on another setting.
+    /// The value of `OOMPolicy=`, whose default depends on `Delegate=`.
     var outOfMemoryPolicy: String {
         policy.isEmpty ? (isDelegated ? "continue" : "stop") : policy
     }
 
     var endsMembers: Bool { killMode == "control-group" || killMode == "mixed" }
 
-    /// Nil when the unit has no file where files of units are.
+    /// Nil if none of the directories has a file for the unit.
     init?(
         of unit: String,
         in folders: [String],
         files: (String) -> [String],
         text: (String) -> String?
     ) {
-        // An instance of a template, `etcd-operator@a.service`, has the template's file.
+        // A template instance, such as `etcd-operator@a.service`, uses the template's file.
         let template = unit.split(separator: "@").count == 2 ? unit.template : unit
         let names = template == unit ? [unit] : [unit, template]
         let mains = names.flatMap { name in folders.map { "\($0)/\(name)" } }
@@ -205,7 +206,7 @@ extension StringProtocol {
 }
 
 extension String {
-    /// `a@.service` of `a@b.service`.
+    /// The template of a unit instance: `a@.service` for `a@b.service`.
     fileprivate var template: String {
         "\(prefix { $0 != "@" })@.service"
     }

@@ -1,7 +1,7 @@
 package import DiskIO
 
 extension Disk {
-    /// Bytes in all files of a directory and below it.
+    /// The total size in bytes of the files in a directory and its subdirectories.
     package func size(of folder: String) throws(DiskError) -> Int64 {
         var sum: Int64 = 0
         for name in try list(folder) {
@@ -11,8 +11,8 @@ extension Disk {
         return sum
     }
 
-    /// Copies a directory with all that is in it. That may take minutes, in which others have their
-    /// turns.
+    /// Copies a directory recursively. That can take minutes, so it yields to other tasks between
+    /// chunks.
     package func copy(_ source: String, to target: String) async throws(DiskError) {
         try createDirectory(target)
         for name in try list(source) {

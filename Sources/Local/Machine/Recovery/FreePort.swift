@@ -1,8 +1,8 @@
 import Glibc
 
-/// Ports of the loopback address that nobody listens on now.
+/// Finds loopback ports that are currently unused.
 enum FreePort {
-    /// That many different ports, chosen by the kernel.
+    /// Returns `count` distinct ports, chosen by the kernel.
     static func several(_ count: Int) -> [Int] {
         var sockets: [Int32] = []
         defer { for socket in sockets { close(socket) } }

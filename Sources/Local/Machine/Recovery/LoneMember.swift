@@ -12,7 +12,7 @@ import TLS
 /// A temporary member on loopback that serves only this process.
 ///
 /// It holds a cluster's data, often without authentication, so both its ports require a certificate
-/// of a CA that is made for the occasion. Other users of the machine cannot connect.
+/// from a single-use CA. Other users of the machine cannot connect.
 package struct LoneMember: Sendable {
     package let name: String
     /// The value of `--data-dir`.
@@ -59,7 +59,7 @@ package struct LoneMember: Sendable {
             "--initial-cluster=\(name)=\(peerURL)",
         ]
         if let files {
-            // A CA file alone makes certificates mandatory, and their names are no user names.
+            // A CA file alone makes certificates mandatory, without treating their names as users.
             for flag in ["--", "--peer-"] {
                 arguments.append("\(flag)cert-file=\(files.certificate)")
                 arguments.append("\(flag)key-file=\(files.key)")
@@ -69,8 +69,8 @@ package struct LoneMember: Sendable {
         return try runner.start(program, arguments, log: log)
     }
 
-    /// Waits until it serves, and returns the revision that it has then. Nil: it has ended, or
-    /// takes too long.
+    /// Waits until the member serves, and returns its revision. Returns nil if the process exits,
+    /// the wait times out or the task is canceled.
     package func revision(of process: ToolProcess) async -> Int64? {
         let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
         let deadline = monotonicNow() + .seconds(300)

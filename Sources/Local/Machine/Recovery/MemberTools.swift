@@ -4,7 +4,8 @@ package import Planning
 import StateFiles
 import Storage
 
-/// `etcd-member` as a tool, and a real etcd that serves nobody but the operator.
+/// Implements the recovery tools with `etcd-member` subcommands and, for upstream etcd's data, a
+/// temporary etcd that serves only the operator.
 package struct MemberTools: RecoveryTools {
     private let runner: ToolRunner
     private let programs: any ProgramStore
@@ -58,8 +59,9 @@ package struct MemberTools: RecoveryTools {
         let revision: Int64
     }
 
-    /// A real etcd applies its log only while it runs. Before, all of it is taken for committed,
-    /// since etcd drops what is not. Its URLs are known to nobody.
+    /// Salvages upstream etcd's data by starting it with `--force-new-cluster`, since it applies
+    /// its WAL only while running. The whole WAL is marked committed first, because etcd would drop
+    /// uncommitted entries. No client or peer knows the temporary member's URLs.
     private func force(
         _ etcd: String,
         _ copy: SurvivorCopy
@@ -77,28 +79,29 @@ package struct MemberTools: RecoveryTools {
         let member = try LoneMember(copy.name, on: copy.data, certificateIn: copy.folder)
         let log = copy.folder + "/forced.log"
         let database = copy.data + "/member/snap/db"
-        var known: Int64?
+        var previous: Int64?
         while true {
             let process = try member.start(etcd, ["--force-new-cluster"], by: runner, log: log)
             var revision = await member.revision(of: process)
             try await process.end(patience: .seconds(60))
             if Task.isCancelled { throw OperatorError(.process, "the operator is stopping") }
             if revision == nil {
-                let words = MemberLog(path: log, disk: disk).tail()
-                guard words.contains(MemberTools.farewell) else {
-                    let cause = ExitCause(.code(1), log: words, data: copy.data, on: disk)
+                let logTail = MemberLog(path: log, disk: disk).tail()
+                guard logTail.contains(MemberTools.removalMessage) else {
+                    let cause = ExitCause(.code(1), log: logTail, data: copy.data, on: disk)
                     throw OperatorError(
                         cause.saysDataIsLost ? .damaged : .process,
                         "etcd did not become healthy on a copy of the surviving member's data",
                         at: log
                     )
                 }
-                // Who was led out of its cluster serves nobody any more. Others may have told it
-                // so before it had all of its log in its database: then it goes on from there.
+                // A member that was removed from its cluster exits instead of serving. Peers may
+                // have notified it before it had applied its whole WAL, so restart it until its
+                // revision stops advancing.
                 let reader = try SnapshotReader(memberBinary: programs.embeddedPath)
                 let reached = try await reader.facts(of: database).hashRevision
-                if reached == known { revision = reached }
-                known = reached
+                if reached == previous { revision = reached }
+                previous = reached
             }
             guard let revision else { continue }
             return Recovery.Salvaged(
@@ -110,8 +113,8 @@ package struct MemberTools: RecoveryTools {
         }
     }
 
-    /// What a real etcd says when it finds in its log, or hears from others, that it was removed.
-    private static let farewell = "permanently removed from the cluster"
+    /// What upstream etcd logs when it learns, from its WAL or from a peer, that it was removed.
+    private static let removalMessage = "permanently removed from the cluster"
 
     package func restore(_ member: FirstMember) async throws(OperatorError) {
         var arguments = [
@@ -122,7 +125,7 @@ package struct MemberTools: RecoveryTools {
             "--initial-cluster-token", member.token,
             "--backend", member.isEtcd ? "bbolt" : "lmdb",
         ]
-        // Where nobody has ever seen its revisions they may stay as they are.
+        // No bump is needed if no client has ever seen the snapshot's revisions.
         if member.salvaged.bump > 0 {
             arguments += ["--bump-revision", "\(member.salvaged.bump)", "--mark-compacted"]
         }

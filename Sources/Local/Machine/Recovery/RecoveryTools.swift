@@ -1,11 +1,11 @@
 package import Controller
 package import Planning
 
-/// Programs that work on data at rest.
+/// Offline tools for snapshots and data directories.
 package protocol RecoveryTools: Sendable {
-    /// Makes a snapshot of everything that a copy of a member's data holds. The copy is used up.
+    /// Takes a snapshot of everything in a copy of a member's data. The copy cannot be reused.
     ///
-    /// - Returns: Where the snapshot is and its revision, without the bump.
+    /// - Returns: The snapshot's path and its revision, without the bump.
     func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged
 
     /// Reads a snapshot file or an embedded member's data directory, which may be in use.
@@ -14,19 +14,19 @@ package protocol RecoveryTools: Sendable {
     /// False for an `etcd-member` release that ignores the authentication in its data.
     func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool
 
-    /// Makes the data directory of a cluster's only member.
+    /// Creates the data directory of a single-member cluster from a snapshot.
     func restore(_ member: FirstMember) async throws(OperatorError)
 }
 
 /// A copy of a survivor's data.
 package struct SurvivorCopy: Hashable, Sendable {
-    /// The folder in which work is done.
+    /// The directory for the salvage's output and logs.
     package var folder: String
     /// The value of `--data-dir`.
     package var data: String
     /// The name that the survivor was started with.
     package var name: String
-    /// The member's own program, for a real etcd; nil: it is one of ours.
+    /// The member's binary if it ran upstream etcd; nil for an embedded member.
     package var etcd: String?
 
     package init(folder: String, data: String, name: String, etcd: String?) {
@@ -37,7 +37,7 @@ package struct SurvivorCopy: Hashable, Sendable {
     }
 }
 
-/// What a new cluster begins with.
+/// The parameters for restoring the first member of a new cluster.
 package struct FirstMember: Hashable, Sendable {
     package var snapshot: String
     package var salvaged: Recovery.Salvaged
@@ -45,9 +45,9 @@ package struct FirstMember: Hashable, Sendable {
     package var name: String
     package var peerURL: String
     package var token: String
-    /// The member will be a real etcd.
+    /// Whether the member will run upstream etcd.
     package var isEtcd: Bool
-    /// Everybody is let in, whatever the snapshot says of users.
+    /// Turns authentication off, even if the snapshot has it enabled.
     package var disablesAuth = false
     /// A file of `name:password` lines. Each becomes a root user, and authentication is enabled.
     package var rootUsersFile: String?

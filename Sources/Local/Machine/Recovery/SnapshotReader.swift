@@ -2,13 +2,13 @@ package import Controller
 package import DiskIO
 import StateFiles
 
-/// What `etcd-member hashkv` says of a snapshot file.
+/// The output of `etcd-member hashkv` for a snapshot file.
 package struct SnapshotFacts: Decodable, Sendable {
     package let hash: UInt32
-    /// The last one that it holds.
+    /// The latest revision in the snapshot.
     package let hashRevision: Int64
     package let compactRevision: Int64
-    /// How many there are at that revision.
+    /// The number of keys at `hashRevision`.
     package let keys: Int64
 
     package init(hash: UInt32, hashRevision: Int64, compactRevision: Int64, keys: Int64 = 0) {
@@ -20,7 +20,7 @@ package struct SnapshotFacts: Decodable, Sendable {
 }
 
 extension SnapshotFacts {
-    /// What a snapshot file holds, which is read whole for that.
+    /// Computes the facts of a snapshot, which requires reading the whole file.
     ///
     /// - Parameters:
     ///   - name: The file's origin, for errors.
@@ -40,16 +40,16 @@ extension SnapshotFacts {
     }
 }
 
-/// What is done with snapshot files. They may be of any size and from anybody.
+/// Operations on snapshot files, which may be arbitrarily large and from untrusted sources.
 package protocol SnapshotTools: Sendable {
     func facts(of path: String) async throws(OperatorError) -> SnapshotFacts
 
     /// Writes the snapshot that would have been taken at a revision.
     ///
     /// - Parameters:
-    ///   - deltas: A folder of files with what has changed since the base, in the order of names;
-    ///     an empty one where that has all.
-    ///   - output: A file that does not exist.
+    ///   - deltas: A directory of files with the changes since `base`, applied in name order. It is
+    ///     empty if `base` already has every change needed.
+    ///   - output: The path to write, which must not exist yet.
     func rewind(
         _ base: String,
         _ deltas: String,
@@ -58,12 +58,12 @@ package protocol SnapshotTools: Sendable {
     ) async throws(OperatorError)
 }
 
-/// Has the embedded member do it, in a process of its own.
+/// Runs snapshot operations in an `etcd-member` subprocess.
 package struct SnapshotReader: SnapshotTools {
     private let program: String
     private let runner: ToolRunner
 
-    /// - Parameter memberBinary: Nil: `etcd-member` beside this program.
+    /// - Parameter memberBinary: Nil for the `etcd-member` next to this executable.
     package init(memberBinary: String?) throws(OperatorError) {
         program = memberProgramPath(memberBinary)
         runner = ToolRunner(events: try FileEvents())
@@ -80,7 +80,7 @@ package struct SnapshotReader: SnapshotTools {
         _ = try await runner.run(program, arguments, log: output + ".log")
     }
 
-    /// A file with the value of a key, and the end of a line.
+    /// Returns a file that holds the key's value, followed by a newline.
     package func value(
         of key: String,
         in path: String
@@ -96,7 +96,7 @@ package struct SnapshotReader: SnapshotTools {
         }
     }
 
-    /// A file with the keys that are not the same in two files, a line for each.
+    /// Returns a file that lists the keys that differ between two snapshots, one per line.
     package func difference(
         _ old: String,
         _ new: String,

@@ -7,10 +7,10 @@ import Glibc
 import Planning
 import StateFiles
 
-/// Runs programs that end by themselves.
+/// Runs short-lived subprocesses.
 package struct ToolRunner: Sendable {
     let events: FileEvents
-    /// How far its programs give way to others, up to 19; nil: as far as this process does.
+    /// The nice value of the subprocesses, up to 19; nil to use that of this process.
     var niceness: Int32?
     /// The exit code of `etcd-member` for damaged data.
     private static let corruption: Int32 = 65
@@ -20,9 +20,9 @@ package struct ToolRunner: Sendable {
         self.niceness = niceness
     }
 
-    /// Runs it to its end. Returns what it wrote, which is in the file too.
+    /// Runs a binary to completion with its output in `log`, and returns the last 1 MiB of that.
     ///
-    /// - Parameter begun: Told of the process, for who may want to end it.
+    /// - Parameter begun: Receives the process once it has started, so that the caller can kill it.
     package func run(
         _ program: String,
         _ arguments: [String],
@@ -34,7 +34,7 @@ package struct ToolRunner: Sendable {
         begun(process)
         await process.waitForEnd()
         let output = text(log)
-        // It can be asked only once.
+        // The status can be taken only once.
         let status = process.takeStatus()
         guard status == .code(0) else {
             if Task.isCancelled { throw OperatorError(.process, "the operator is stopping") }
@@ -48,15 +48,15 @@ package struct ToolRunner: Sendable {
         return output
     }
 
-    /// What a program that says little and ends at once has to say.
+    /// Runs a command that exits quickly and prints little, and returns its output.
     func answer(
         of program: String,
         _ arguments: [String],
         within limit: Duration
     ) async throws(OperatorError) -> String {
-        var words: Int32 = 0
-        var mouth: Int32 = 0
-        let result = unsafe clinux_pipe(&words, &mouth)
+        var readEnd: Int32 = 0
+        var writeEnd: Int32 = 0
+        let result = unsafe clinux_pipe(&readEnd, &writeEnd)
         guard result == 0 else {
             throw OperatorError(
                 .process,
@@ -64,19 +64,19 @@ package struct ToolRunner: Sendable {
                 at: program
             )
         }
-        defer { close(words) }
+        defer { close(readEnd) }
         let process: ToolProcess
         do {
-            defer { close(mouth) }
-            process = try spawned(program, arguments, memberEnvironment(), mouth)
+            defer { close(writeEnd) }
+            process = try spawned(program, arguments, memberEnvironment(), writeEnd)
         }
         let command = ([program] + arguments).joined(separator: " ")
-        // More than a pipe holds is never written to the end, and has this for an answer as well.
+        // A command whose output overflows the pipe blocks, and so also ends in this timeout.
         guard await process.waitForEnd(atMost: limit) else {
             throw OperatorError(.process, "`\(command)` did not exit within \(limit.text)")
         }
         var bytes = [UInt8](repeating: 0, count: 64 << 10)
-        let count = unsafe read(words, &bytes, bytes.count)
+        let count = unsafe read(readEnd, &bytes, bytes.count)
         let text = String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
         let status = process.takeStatus()
         guard status == .code(0) else {
@@ -115,27 +115,27 @@ package struct ToolRunner: Sendable {
                 at: program
             )
         }
-        giveWay(id)
+        applyNiceness(id)
         return try ToolProcess(id, events)
     }
 
-    /// Each begins a session of its own, and where the system shares the processors out among
-    /// sessions (autogroups in sched(7)) what it has inherited from this one says nothing.
-    private func giveWay(_ process: Int32) {
+    /// Each subprocess starts its own session. Where the kernel divides CPU time between sessions
+    /// (autogroups in sched(7)), an inherited nice value has no effect, so set the autogroup's too.
+    private func applyNiceness(_ process: Int32) {
         let niceness = niceness ?? getpriority(__priority_which_t(0), id_t(getpid()))
         guard niceness > 0 else { return }
         ToolRunner.lower(process, to: niceness)
         ProcFile.write("\(niceness)", to: "/proc/\(process)/autogroup")
     }
 
-    /// Has a process and all that it starts from now on give way to others. Its session it leaves
-    /// alone: that may be a person's, with all that he does there.
+    /// Lowers the priority of a process and its future children. Leaves its autogroup unchanged,
+    /// because the session may be a user's, with unrelated processes in it.
     ///
     /// - Parameters:
     ///   - process: Nil for this process.
-    ///   - niceness: With 19, disks are left to others too.
+    ///   - niceness: The nice value. 19 also lowers the I/O priority.
     package static func lower(_ process: Int32? = nil, to niceness: Int32) {
-        // To Linux each thread has its own. Where that is not allowed it does no harm.
+        // On Linux, each thread has its own nice value. A failure to set it is harmless.
         let threads = (try? FileDisk().list("/proc/\(process ?? getpid())/task")) ?? []
         for thread in threads.compactMap({ Int32($0) }) {
             _ = setpriority(__priority_which_t(0), id_t(thread), niceness)
@@ -143,9 +143,9 @@ package struct ToolRunner: Sendable {
         }
     }
 
-    /// What was written last, which is where a tool says what came of it.
+    /// The last 1 MiB of a log. Tools print their result at the end.
     private func text(_ path: String) -> String {
-        // What cannot be read is only missing in a message.
+        // An unreadable log is treated as empty: the caller's error message then lacks the output.
         guard let file = try? FileDisk().open(path, .read) else { return "" }
         defer { file.close() }
         let start = max(0, ((try? file.size()) ?? 0) - 1 << 20)
@@ -153,7 +153,7 @@ package struct ToolRunner: Sendable {
     }
 }
 
-/// A child that the operator waits for.
+/// A child process that the operator waits for.
 package final class ToolProcess: Sendable {
     private let descriptor: Int32
     private let events: FileEvents
@@ -175,15 +175,15 @@ package final class ToolProcess: Sendable {
         watch = try events.watch(descriptor) { ended.open() }
     }
 
-    /// Nobody waits any more: it shall not work on alone.
+    /// Kills the process if it is still running, since no caller is waiting for it any more.
     deinit {
         events.forget(watch)
         guard !ended.isOpen else { return ToolProcess.reap(descriptor) }
         _ = clinux_pidfd_signal(descriptor, SIGKILL)
-        // It ends a moment later, and nobody else would take note of that.
+        // The exit is asynchronous. Reap the process in the background, or it stays a zombie.
         DispatchQueue.global().async { [descriptor] in
-            var place = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-            _ = unsafe poll(&place, 1, -1)
+            var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+            _ = unsafe poll(&request, 1, -1)
             ToolProcess.reap(descriptor)
         }
     }
@@ -196,24 +196,25 @@ package final class ToolProcess: Sendable {
 
     var hasEnded: Bool { ended.isOpen }
 
-    /// How it ended; nil while it has not. The system tells it once, and then knows no more.
+    /// Reaps the process and returns its status; nil while it is running. The kernel reports the
+    /// status only once, so later calls return `unseen`.
     func takeStatus() -> ExitStatus? { hasEnded ? ExitStatus(reaping: descriptor) : nil }
 
     func waitForEnd() async {
         await ended.wait()
     }
 
-    /// True when it has ended within the time.
+    /// Returns whether the process exited within `limit`.
     func waitForEnd(atMost limit: Duration) async -> Bool {
         await ended.wait(atMost: limit)
     }
 
-    /// Makes it end, and does not wait for that.
+    /// Sends SIGKILL without waiting for the exit.
     package func kill() { _ = clinux_pidfd_signal(descriptor, SIGKILL) }
 
-    /// Asks it to end, makes it end when it does not, and returns when it has.
+    /// Sends SIGTERM, then SIGKILL after `patience`, and waits for the exit.
     func end(patience: Duration) async throws(OperatorError) {
-        // An operator that is stopping waits for this as well, and no longer than that.
+        // The operator's shutdown waits for this too, so shorten the grace period when canceled.
         let patience = Task.isCancelled ? min(patience, .seconds(5)) : patience
         _ = clinux_pidfd_signal(descriptor, SIGTERM)
         if await hasEnded(within: patience) { return }
@@ -223,7 +224,7 @@ package final class ToolProcess: Sendable {
         }
     }
 
-    /// Waits also in a task that was cancelled.
+    /// Waits even if the current task is canceled.
     private func hasEnded(within limit: Duration) async -> Bool {
         await Task { [ended] in await ended.wait(atMost: limit) }.value
     }
