@@ -162,9 +162,9 @@ let kubernetes: [Target] = [
         name: "Agent",
         dependencies: [
             "AgentProtocol", "AgentServer", "BackupJobs", "ClusterAPI", "Controller", "Credentials",
-            "Cryptography", "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "Machine",
-            "MachinePorts", "PlainText", "Planning", "StateFiles", "SystemClock", "TLS", nioCore,
-            nioPosix, logging,
+            "Cryptography", "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient",
+            "Machine", "MachinePorts", "PlainText", "Planning", "StateFiles", "SystemClock", "TLS",
+            nioCore, nioPosix, logging,
         ]
     ),
     .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
@@ -244,7 +244,8 @@ let simulation: [Target] = [
     .target(
         name: "KubernetesSimulator",
         dependencies: [
-            "Agent", "AgentProtocol", "ClusterAPI", "Controller", "DiskIO", "KubernetesAPI",
+            "Agent", "AgentProtocol", "BackupJobs", "ClusterAPI", "Controller", "DiskIO",
+            "KubernetesAPI",
             "KubernetesRuntime", "Machine", "OperatorSimulator", "Planning", "SeededRandom",
             "SimulationKit", "StateFiles", "Storage", "StorageDoubles", logging,
         ]

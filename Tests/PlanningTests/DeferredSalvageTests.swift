@@ -57,6 +57,37 @@ import Testing
         #expect(bump == 4_000_000_000)
     }
 
+    @Test func `no WAL is read while clients wait, unless a member is in doubt`() {
+        var seen = Orders.cluster(Orders.record(.bootstrapped), running: false).with { record in
+            record.recovery = Recovery(why: "restoring", at: Orders.now.wall)
+            record.recovery?.restore = prepared()
+            record.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 6)
+        }
+        seen.spec.restore = wanted()
+        #expect(!needsWALEnds(seen) && plan(seen).steps == [.deferSalvage])
+        #expect(needsWALEnds(seen.lost(2)))
+        seen.now.wall = seen.now.wall.advanced(by: .seconds(600))
+        #expect(needsWALEnds(seen))
+    }
+
+    @Test func `rule 3: the safety backup is made from the newest WAL`() {
+        let ends = [
+            "a": WALEnd(term: 2, index: 9, commit: 1), "c": WALEnd(term: 3, index: 4, commit: 1),
+        ]
+        #expect(DeferredSalvage.rank(["b", "a", "c"], by: ends) == ["c", "a", "b"])
+    }
+
+    @Test func `members are added before the save, for a while`() {
+        var done = RestoreRecord(id: "back", begun: Orders.now.wall, source: "x", revision: 4)
+        (done.isDone, done.asked, done.served) = (true, Orders.now.wall, Orders.now.wall)
+        var seen = unsaved().with { $0.restores = [done] }
+        #expect(plan(seen).steps == [save])
+        seen.spec.replicas = 5
+        #expect(plan(seen).steps == [.allocateMember])
+        seen.now.wall = seen.now.wall.advanced(by: .seconds(120))
+        #expect(plan(seen).steps == [save])
+    }
+
     @Test func `rule 28: a WAL that has grown too far since is salvaged first`() {
         #expect(plan(selected(lastIndex: 600_000_000)).steps == [.salvage])
     }

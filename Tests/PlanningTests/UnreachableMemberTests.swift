@@ -45,23 +45,6 @@ import Testing
         #expect(next(nil).reason == "the data of orders-2 is not known to be lost")
     }
 
-    @Test(arguments: [true, false])
-    func `a restore stops no member before its seed has a place`(isTransient: Bool) {
-        var restore = ClusterSpec.Restore()
-        (restore.id, restore.backup) = ("back", "latest")
-        var seen = Orders.healthy().verified
-        seen.spec.restore = restore
-        seen.prepared = PreparedRestore(restore, tried: Orders.now.wall)
-        seen.prepared?.snapshot = "restore/snapshot-1.db"
-        #expect(plan(seen).steps.map(\.kind) == ["BeginRestore"])
-        seen.seedAbsence = Absence("orders-3: exceeded quota", isTransient: isTransient)
-        #expect(plan(seen).steps.isEmpty)
-        let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
-        #expect(report.condition(.ready)?.message.contains("exceeded quota") == true)
-        #expect(report.condition(.stalled)?.status == (isTransient ? .false : .true))
-        #expect(report.condition(.reconciling)?.status == (isTransient ? .true : .false))
-    }
-
     @Test func `an update is rolled back if the new Pod cannot read the volume`() {
         var cluster = DryRun()
         cluster.edit { $0.pod.labels = ["user": "other"] }

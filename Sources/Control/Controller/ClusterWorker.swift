@@ -194,6 +194,7 @@ package actor ClusterWorker {
         seen.outOfReach = spec.readError
         seen.backupRequests = spec.backupRequests.map(\.metadata.name)
         seen.runningStep = backgroundStep?.step
+        seen.seedBuild = executor.preparedSeed.build
         // First, because the probes need the operator's certificate.
         if case .read(let known) = record {
             seen.certificates = await executor.certificates?.reconcile(known, at: now.wall)

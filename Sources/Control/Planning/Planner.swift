@@ -37,6 +37,7 @@ package struct Planner {
         { $0.awaitCorruptionVerdict($1) },
         { cluster, _ in cluster.purgeTrash() },
         { cluster, _ in cluster.saveReplacedData() },
+        { cluster, _ in cluster.releaseSeed() },
         { cluster, _ in cluster.moveLeaderOffDrainingNode() },
         { cluster, _ in cluster.replaceWeakLeader() },
         { $0.advanceLearner(&$1) },

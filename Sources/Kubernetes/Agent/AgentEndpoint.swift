@@ -10,6 +10,7 @@ import Synchronization
 package struct AgentEndpoint: Sendable {
     let pod: String
     let logger: Logger
+    let transfer: SnapshotTransfer
     /// Returns nil if the agent does not serve the path.
     let route:
         @Sendable (_ path: String, _ body: [UInt8]) async throws -> (any Encodable & Sendable)?
@@ -23,11 +24,12 @@ package struct AgentEndpoint: Sendable {
         during body: () async throws -> Void
     ) async throws {
         let report: @Sendable (String) -> Void = { logger.warning("\($0)") }
+        let own = try loadCertificates(from: certificates)
         let server = try MutualTLSServer(
             port: AgentClient.port,
-            authority: Self.text(of: certificates + "/ca.crt"),
-            certificate: Self.text(of: certificates + "/tls.crt"),
-            key: Self.text(of: certificates + "/tls.key"),
+            authority: own.authority,
+            certificate: own.certificate,
+            key: own.key,
             onError: report
         ) { path, body in
             await respond(to: path, body: body)
@@ -42,6 +44,18 @@ package struct AgentEndpoint: Sendable {
         defer { probes.stop() }
         logger.info("the agent of \(pod) is waiting for orders")
         try await body()
+    }
+
+    private func loadCertificates(
+        from directory: String
+    ) throws(OperatorError) -> SnapshotTransfer.Certificates {
+        let own = try SnapshotTransfer.Certificates(
+            authority: Self.text(of: directory + "/ca.crt"),
+            certificate: Self.text(of: directory + "/tls.crt"),
+            key: Self.text(of: directory + "/tls.key")
+        )
+        transfer.use(own)
+        return own
     }
 
     /// Responds on a thread of its own, so that a long order or a hung volume delays nothing else.
@@ -81,7 +95,8 @@ package struct AgentEndpoint: Sendable {
 
 extension MemberAgent {
     package var endpoint: AgentEndpoint {
-        AgentEndpoint(pod: identity.member, logger: logger) { [self] path, body in
+        AgentEndpoint(pod: identity.member, logger: logger, transfer: transfer) {
+            [self] path, body in
             switch path {
             case AgentRequest.observePath:
                 return try await observe(JSON.decode(AgentRequest.Observe.self, from: body))
@@ -97,7 +112,8 @@ extension MemberAgent {
 
 extension WorkAgent {
     package var endpoint: AgentEndpoint {
-        AgentEndpoint(pod: identity.member, logger: logger) { [self] path, body in
+        AgentEndpoint(pod: identity.member, logger: logger, transfer: transfer) {
+            [self] path, body in
             switch path {
             case AgentRequest.observeWorkPath:
                 return try observe(JSON.decode(AgentRequest.ObserveWork.self, from: body))

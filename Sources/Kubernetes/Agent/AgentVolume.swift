@@ -70,23 +70,26 @@ struct AgentVolume: Sendable {
 
     // MARK: - Snapshots
 
-    func readSnapshot(_ name: String, at offset: Int64) throws(OperatorError) -> OrderResult {
+    var receivedPath: String { "\(directory.path)/\(Self.receivedSnapshot)" }
+
+    /// Throws unless a recovery can have made a snapshot with this name.
+    func salvagedPath(_ name: String) throws(OperatorError) -> String {
         let parts = name.split(separator: "/")
         // etcd's snapshot is the database in the copy of its data.
         let snapshots = ["salvaged.db", "data/member/snap/db"]
         guard parts.count >= 3, parts[0] == "recovery", parts[1] != "..",
-            snapshots.contains(parts.dropFirst(2).joined(separator: "/")), offset >= 0
-        else {
-            let what = "cannot read \(name) at offset \(offset): not in a recovery's snapshot"
-            throw OperatorError(.refused, what)
-        }
-        return try readChunk(of: name, at: offset)
+            snapshots.contains(parts.dropFirst(2).joined(separator: "/"))
+        else { throw OperatorError(.refused, "cannot read \(name): not a recovery's snapshot") }
+        return "\(directory.path)/\(name)"
     }
 
-    func readChunk(of name: String, at offset: Int64) throws(OperatorError) -> OrderResult {
+    func readChunk(of path: String, at offset: Int64) throws(OperatorError) -> OrderResult {
+        guard offset >= 0 else {
+            throw OperatorError(.refused, "cannot read at offset \(offset)", at: path)
+        }
         let bytes: [UInt8]
         do throws(DiskError) {
-            let file = try disk.open("\(directory.path)/\(name)", .read)
+            let file = try disk.open(path, .read)
             defer { file.close() }
             bytes = try file.read(at: offset, count: SnapshotChunk.maxSize)
         } catch {
@@ -94,13 +97,13 @@ struct AgentVolume: Sendable {
         }
         var result = OrderResult()
         result.chunk = SnapshotChunk(bytes)
-        if bytes.count < SnapshotChunk.maxSize { result.sha256 = try sha256(of: name) }
+        if bytes.count < SnapshotChunk.maxSize { result.sha256 = try sha256(of: path) }
         return result
     }
 
     /// Nothing is synced: `seed` checks the hash.
     func writeSnapshot(_ chunk: SnapshotChunk, at offset: Int64) throws(OperatorError) {
-        let path = "\(directory.path)/\(Self.receivedSnapshot)"
+        let path = receivedPath
         do throws(DiskError) {
             if offset == 0 {
                 try disk.createDirectory(path.parent)
@@ -119,10 +122,9 @@ struct AgentVolume: Sendable {
         }
     }
 
-    /// - Parameter name: Relative to the cluster's directory.
-    func sha256(of name: String) throws(OperatorError) -> String {
+    func sha256(of path: String) throws(OperatorError) -> String {
         do throws(DiskError) {
-            let file = try disk.open("\(directory.path)/\(name)", .read)
+            let file = try disk.open(path, .read)
             defer { file.close() }
             var hasher = SHA256()
             var offset: Int64 = 0

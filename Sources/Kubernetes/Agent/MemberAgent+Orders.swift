@@ -145,12 +145,15 @@ extension MemberAgent {
             try await checkUnused()
             result.salvaged = try await volumes.salvage(member, etcd: etcd?.path)
         case .readSnapshot(let path, let offset):
-            result = try volume.readSnapshot(path, at: offset)
+            result = try volume.readChunk(of: volume.salvagedPath(path), at: offset)
         case .writeSnapshot(let chunk, let offset):
             try volume.writeSnapshot(chunk, at: offset)
+        case .transfer(let order):
+            let target = volume.receivedPath
+            result = try transfer.execute(order, target: target, locate: volume.salvagedPath)
         case .seed(let seed, var snapshot, let sha256, let token, let record, let rootUsers):
             try checkIsSeed(seed.name, in: record)
-            guard try volume.sha256(of: AgentVolume.receivedSnapshot) == sha256 else {
+            guard try volume.sha256(of: volume.receivedPath) == sha256 else {
                 // Not `.damaged`, which would blame the survivor's data.
                 throw OperatorError(.state, "the snapshot changed on its way to \(member)")
             }
@@ -160,13 +163,12 @@ extension MemberAgent {
             defer { memory.removeRootUsers() }
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
             try await volumes.seed(seed, from: snapshot, token: token, in: record)
-            _ = try await clearRecoveryWork()
+            _ = try await volumes.clearRecoveryWork()
         case .clearSeed(let record):
             try checkIsSeed(member, in: record)
-            try processes.adopt(ifOlderThan: .zero)
             result.flag = try await volumes.clearSeed(member)
         case .clearRecoveryWork:
-            result.flag = try await clearRecoveryWork()
+            result.flag = try await volumes.clearRecoveryWork()
         case .retire(var record):
             guard record.recovery?.retiring.contains(member) == true else {
                 throw OperatorError(.refused, "cannot retire \(member): no recovery replaced it")
@@ -195,12 +197,6 @@ extension MemberAgent {
             throw OperatorError(.refused, "\(identity.member) is not the seed of a recovery")
         }
     }
-
-    private func clearRecoveryWork() async throws(OperatorError) -> Bool {
-        // The last scan may have found a tool that has exited since.
-        try processes.adopt(ifOlderThan: .zero)
-        return try await volumes.clearRecoveryWork()
-    }
 }
 
 extension Order {
@@ -208,7 +204,7 @@ extension Order {
     fileprivate var isExclusive: Bool {
         switch self {
         case .stop, .state, .isAuthenticationEnabled, .checkSpaceToSalvage, .readSnapshot: false
-        case .replaceCertificates: false
+        case .replaceCertificates, .transfer(.offer), .transfer(.withdraw): false
         default: true
         }
     }

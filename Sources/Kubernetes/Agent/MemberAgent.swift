@@ -38,6 +38,7 @@ package final class MemberAgent: Sendable {
     let identity: AgentIdentity
     let volume: AgentVolume
     let volumes: DirectoryVolumes
+    let transfer: SnapshotTransfer
     let processes: any ProcessHost
     let programs: any ProgramStore
     /// Nil if the member is embedded.
@@ -77,6 +78,7 @@ package final class MemberAgent: Sendable {
         self.etcd = etcd
         binary = etcd?.path ?? programs.embeddedPath
         volume = AgentVolume(directory: directory, member: identity.member)
+        transfer = SnapshotTransfer(disk: root.disk)
         runtime = ProcessRuntime(directory, processes: processes, ports: Ports(records: []))
         volumes = DirectoryVolumes(
             directory,

@@ -25,6 +25,7 @@ package final class WorkAgent: Sendable {
 
     let identity: AgentIdentity
     let logger: Logger
+    let transfer: SnapshotTransfer
     private let volume: WorkVolume
     private let work: any BackupWork
     private let jobs: WorkJobs
@@ -48,6 +49,7 @@ package final class WorkAgent: Sendable {
         self.clocks = clocks
         self.logger = logger
         volume = WorkVolume(directory: root.cluster(identity.cluster))
+        transfer = SnapshotTransfer(disk: root.disk)
         jobs = WorkJobs(logger: logger)
         ledger = Mutex(OrderLedger(volume: root.root, disk: root.disk, logger: logger))
         state = Mutex(State(lastActivity: clocks.monotonicNow()))
@@ -98,10 +100,15 @@ package final class WorkAgent: Sendable {
         case .dropFetchedSnapshot:
             try await work.dropFetchedSnapshot()
         case .readSnapshot(let path, let offset):
-            result = try volume.readFetchedSnapshot(path, at: offset)
+            result = try volume.snapshots.readChunk(of: volume.fetchedPath(path), at: offset)
         case .writeSnapshot(let chunk, let offset):
             try receiving.withLock { _ throws(OperatorError) in
-                try volume.writeSnapshot(chunk, at: offset)
+                try volume.snapshots.writeSnapshot(chunk, at: offset)
+            }
+        case .transfer(let order):
+            result = try receiving.withLock { _ throws(OperatorError) in
+                let target = volume.snapshots.receivedPath
+                return try transfer.execute(order, target: target, locate: volume.fetchedPath)
             }
         case .keepSafetyBackup(let record, let sha256):
             try receiving.withLock { _ throws(OperatorError) in

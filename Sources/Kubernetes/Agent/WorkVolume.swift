@@ -12,7 +12,7 @@ struct WorkVolume: Sendable {
     let directory: ClusterDirectory
 
     private var disk: any Disk { directory.disk }
-    private var snapshots: AgentVolume { AgentVolume(directory: directory, member: "") }
+    var snapshots: AgentVolume { AgentVolume(directory: directory, member: "") }
     private var safetyFolder: String { directory.backups.path + "/safety" }
 
     /// Nil if there is none. A damaged record counts as none, since the operator sends it again.
@@ -74,26 +74,21 @@ struct WorkVolume: Sendable {
 
     // MARK: - Snapshots
 
-    func readFetchedSnapshot(_ name: String, at offset: Int64) throws(OperatorError) -> OrderResult
-    {
+    /// Throws unless a fetch has stored a snapshot with this name.
+    func fetchedPath(_ name: String) throws(OperatorError) -> String {
         let parts = name.split(separator: "/")
-        guard parts.count == 2, parts[0] == "restore", parts[1].hasPrefix("snapshot"), offset >= 0
-        else {
-            let what = "cannot read \(name) at offset \(offset): not in a fetched snapshot"
-            throw OperatorError(.refused, what)
+        guard parts.count == 2, parts[0] == "restore", parts[1].hasPrefix("snapshot") else {
+            throw OperatorError(.refused, "cannot read \(name): not a fetched snapshot")
         }
-        guard try exists("\(directory.path)/\(name)") else {
+        let path = "\(directory.path)/\(name)"
+        guard try exists(path) else {
             throw OperatorError(.notFound, "the work volume lacks the fetched snapshot \(name)")
         }
-        return try snapshots.readChunk(of: name, at: offset)
+        return path
     }
 
     func clearFetchedSnapshot() throws(OperatorError) {
         try onDisk { () throws(DiskError) in try disk.removeAll(directory.path + "/restore") }
-    }
-
-    func writeSnapshot(_ chunk: SnapshotChunk, at offset: Int64) throws(OperatorError) {
-        try snapshots.writeSnapshot(chunk, at: offset)
     }
 
     func keepSafetyBackup(of record: ClusterRecord, sha256: String) throws(OperatorError) {
@@ -102,8 +97,7 @@ struct WorkVolume: Sendable {
         else {
             throw OperatorError(.refused, "cannot keep a safety backup: no restore has made one")
         }
-        let name = AgentVolume.receivedSnapshot
-        let path = "\(directory.path)/\(name)"
+        let path = snapshots.receivedPath
         guard try exists(path) else {
             guard try unstoredSafetyBackups().contains(restore.id) else {
                 let what = "the work volume has not received the safety backup of \(restore.id)"
@@ -112,7 +106,7 @@ struct WorkVolume: Sendable {
             // The attempt that moved it may have died before this.
             return try onDisk { () throws(DiskError) in try disk.syncDirectory(safetyFolder) }
         }
-        guard try snapshots.sha256(of: name) == sha256 else {
+        guard try snapshots.sha256(of: path) == sha256 else {
             throw OperatorError(.state, "the safety backup changed on its way to the work volume")
         }
         try onDisk { () throws(DiskError) in
@@ -121,7 +115,7 @@ struct WorkVolume: Sendable {
             try file.sync()
         }
         var received = record
-        received.recovery?.salvaged?.snapshot = name
+        received.recovery?.salvaged?.snapshot = AgentVolume.receivedSnapshot
         try directory.keepSafetyBackup(of: received)
     }
 

@@ -40,6 +40,7 @@ extension AgentClient: WorkConnection {
     ) async throws(OperatorError) -> OrderResult {
         let timeout: Duration =
             switch order {
+            case .transfer(.download): .seconds(1800)
             case .readSnapshot, .keepSafetyBackup: .seconds(300)
             default: .seconds(15)
             }

@@ -33,6 +33,8 @@ package enum Order: Sendable, Codable {
     case readSnapshot(path: String, offset: Int64)
     /// Stores a chunk for `seed`. Offset 0 discards what was stored before.
     case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
+    /// Replaces the two orders above, which remain for older agents.
+    case transfer(order: TransferOrder)
     /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
     /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
     case seed(
@@ -82,6 +84,7 @@ package struct OrderResult: Sendable, Codable {
     package var chunk: SnapshotChunk?
     /// Of the whole snapshot, in lower-case hexadecimal.
     package var sha256: String?
+    package var size: Int64?
     package var job: WorkReport.Job?
 
     package init() {}

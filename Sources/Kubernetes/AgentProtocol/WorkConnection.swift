@@ -40,6 +40,7 @@ package enum WorkOrder: Sendable, Codable {
     case readSnapshot(path: String, offset: Int64)
     /// Stores a chunk for `keepSafetyBackup`. Offset 0 discards what was stored before.
     case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
+    case transfer(order: TransferOrder)
     /// Durably keeps what `writeSnapshot` stored, if it has this hash, for the next backup to
     /// upload. `record` is in the phase `retiring` of a restore.
     case keepSafetyBackup(record: ClusterRecord, sha256: String)

@@ -6,13 +6,13 @@ package import Logging
 
 /// What the runtime of one cluster needs from the operator around it.
 package struct ClusterContext: Sendable {
-    package typealias AgentConnector =
+    package typealias Connector<Connection> =
         @Sendable (
             _ recipient: AgentRequest.Recipient,
             _ podIP: String,
             _ hostName: String,
             _ credentials: AgentClient.Credentials
-        ) -> any AgentConnection
+        ) -> Connection
 
     package let name: ClusterName
     package let api: any APIServer
@@ -31,16 +31,9 @@ package struct ClusterContext: Sendable {
     package let logger: Logger
     /// The cached EtcdBackups that name the cluster.
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
-    /// The simulator replaces this and `sleep`.
-    package var connectAgent: AgentConnector = { recipient, podIP, hostName, credentials in
-        AgentClient(
-            podIP: podIP,
-            hostName: hostName,
-            podUID: recipient.podUID,
-            member: recipient.member,
-            credentials: credentials
-        )
-    }
+    /// The simulator replaces these two and `sleep`.
+    package var connectAgent: Connector<any AgentConnection> = { connect($0, $1, $2, $3) }
+    package var connectWork: Connector<any WorkConnection> = { connect($0, $1, $2, $3) }
     /// Returns early if the task is canceled.
     package var sleep: @Sendable (Duration) async -> Void = { duration in
         _ = try? await Task.sleep(for: duration)
@@ -79,4 +72,19 @@ package struct ClusterContext: Sendable {
     func warn(_ message: String, _ error: OperatorError) {
         logger.warning("\(message)", metadata: ["error": "\(error)"])
     }
+}
+
+private func connect(
+    _ recipient: AgentRequest.Recipient,
+    _ podIP: String,
+    _ hostName: String,
+    _ credentials: AgentClient.Credentials
+) -> AgentClient {
+    AgentClient(
+        podIP: podIP,
+        hostName: hostName,
+        podUID: recipient.podUID,
+        member: recipient.member,
+        credentials: credentials
+    )
 }

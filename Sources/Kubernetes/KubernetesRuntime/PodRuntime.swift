@@ -22,6 +22,8 @@ package final class PodRuntime: Runtime, Volumes {
     let trash: ClaimTrash
     let secrets: SecretCache
     let identity = Mutex(OperatorIdentity())
+    /// This operator's attempts to make safety backups, by restore.
+    let saves = Mutex<[String: UnsavedData]>([:])
     /// As the worker last passed it.
     let record = Mutex<ClusterRecord?>(nil)
 
@@ -61,14 +63,13 @@ package final class PodRuntime: Runtime, Volumes {
     package func maintain(_ record: ClusterRecord) async {
         guard await rollbacks.isCurrent(record) else { return }
         self.record.withLock { $0 = record }
-        let successor = wantedSuccessor(of: record)
-        agents.forget(allBut: record.podNames.union(successor?.members.map(\.name) ?? []))
+        agents.forget(allBut: record.podNames)
         await shared.ensure(record, budget: evictions.budgetToEnsure(record))
         await maintainPasswords(record)
         if record.accepted.spec.paused { return }
-        let created = await maintainObjects(of: record, successor: successor)
+        let created = await maintainObjects(of: record)
         if created.contains(where: { $0.createsClaim(for: record.workPodName) }) {
-            await maintainObjects(of: record, successor: successor)
+            await maintainObjects(of: record)
         }
         await growth.grow(record)
         // An agent that was unreachable has missed the changes since.
@@ -79,16 +80,12 @@ package final class PodRuntime: Runtime, Volumes {
 
     /// Reads, plans and applies once. A failure becomes the reason why its Pod is unreachable.
     @discardableResult
-    private func maintainObjects(
-        of record: ClusterRecord,
-        successor: ClusterRecord?
-    ) async -> [ObjectAction] {
+    private func maintainObjects(of record: ClusterRecord) async -> [ObjectAction] {
         var state = objectState(of: record)
-        state.successor = successor
         // A running cluster heals without its Services or PDB, but a new one does not start.
         let blocker = shared.secret != nil && record.phase != .planned ? nil : shared.failure
         state.mayCreate = blocker == nil
-        let wanted: [String] = (record.members + (successor?.members ?? [])).map(\.name)
+        let wanted = record.podNames.sorted()
         var failures: [String: OperatorError] = [:]
         for name in wanted + leftoverNames(of: record).subtracting(wanted).sorted() {
             do throws(OperatorError) {

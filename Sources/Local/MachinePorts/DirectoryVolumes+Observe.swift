@@ -59,8 +59,12 @@ extension DirectoryVolumes {
         let files = directory.member(member)
         // A process may have opened the data since it was observed (safety rule 12).
         try files.claimToMove()?.release()
+        return try walEnd(in: files.data)
+    }
+
+    func walEnd(in data: String) throws(OperatorError) -> WALEnd {
         do throws(WALError) {
-            let wal = try Survivor.read(dataDirectory: files.data, on: directory.disk)
+            let wal = try Survivor.read(dataDirectory: data, on: directory.disk)
             return WALEnd(term: wal.last.term, index: wal.last.index, commit: wal.commit)
         } catch {
             if case .disk(let cause) = error { throw OperatorError(state: cause) }

@@ -21,6 +21,8 @@ extension DirectoryVolumes {
 
     /// Deletes a directory. If a process still uses it, stops that and returns false.
     func clear(_ path: String) throws(OperatorError) -> Bool {
+        // The last scan may have found a tool that has exited since.
+        try processes.adopt(ifOlderThan: .zero)
         let used = processes.users(below: path)
         for data in used { _ = try processes.stop(data, patience: .seconds(3)) }
         guard used.isEmpty else { return false }

@@ -26,6 +26,11 @@ extension DirectoryVolumes: ReplacedData {
         in record: ClusterRecord
     ) async throws(OperatorError) -> (member: String, revision: Int64)? {
         do throws(OperatorError) {
+            if let source = record.restores?.last(where: { $0.id == restore })?.source {
+                try onDisk { () throws(DiskError) in
+                    try PipedSnapshot.remove(source: source, in: directory)
+                }
+            }
             var saved: (member: String, revision: Int64)?
             if let pending = try directory.pendingSafetyBackup(of: restore) {
                 saved = try await save(pending, in: record)
@@ -44,7 +49,7 @@ extension DirectoryVolumes: ReplacedData {
             try clearSavingDirectory()
             let members = try directory.pendingSafetyBackup(of: restore)?.sources.members ?? []
             // An undo then prefers another member's directory to the one that failed.
-            for member in members {
+            for member in (try? ranked(members)) ?? members {
                 guard let place = try usableTrash(of: member) else { continue }
                 try markUnreadable(place, because: "the snapshot failed repeatedly")
                 break
@@ -82,7 +87,7 @@ extension DirectoryVolumes: ReplacedData {
         if let launch = pending.sources.launch, !launch.isEmbedded {
             etcd = try programs.path(of: launch, in: record)
         }
-        for member in pending.sources.members {
+        for member in try ranked(pending.sources.members) {
             guard let place = try usableTrash(of: member) else { continue }
             let data = place + "/data"
             try clearSavingDirectory()
@@ -105,6 +110,19 @@ extension DirectoryVolumes: ReplacedData {
             "the data of \(members) is damaged or was deleted",
             at: directory.trash
         )
+    }
+
+    private func ranked(_ members: [String]) throws(OperatorError) -> [String] {
+        var ends: [String: WALEnd] = [:]
+        for member in members {
+            guard let place = try usableTrash(of: member) else { continue }
+            do throws(OperatorError) {
+                ends[member] = try walEnd(in: place + "/data")
+            } catch {
+                guard error.code == .damaged else { throw error }
+            }
+        }
+        return DeferredSalvage.rank(members, by: ends)
     }
 
     private func clearSavingDirectory() throws(OperatorError) {

@@ -21,6 +21,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     private(set) var acknowledged: [String: String] = [:]
     /// By their clusters' ids.
     private(set) var successors: [UInt64: Successor] = [:]
+    /// The puts of the seeds that were built before their restores began, by cluster ID.
+    private var preparedSeeds: [UInt64: [Command]] = [:]
     /// What was asked for, by the ids of restores.
     private var wanted: [String: [String: String]] = [:]
     /// Keys that the cluster had before each restore that was carried out, by its id.
@@ -150,6 +152,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             ordinals = (next, ordinals.forgotten + ordinals.next - next)
         }
         if plan.steps.contains(.beginRecovery) { checkConsent() }
+        if plan.steps.contains(.buildSeed) { switchesToPreparedSeed() }
         let defragments = plan.steps.contains { if case .defragment = $0 { true } else { false } }
         if defragments { saidBefore = world.run?.said ?? [] }
         guard plan.steps.contains(.setDesiredState(.deleted)) else { return }
@@ -410,6 +413,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     /// The first member of a new cluster is made. Its operator may die before it knows that, and
     /// make it again, or may have to leave it at that.
     func makes(_ clusterID: UInt64, with puts: [Command]) {
+        if world.record?.recovery?.phase != .building, world.record?.reservedSeed != nil {
+            preparedSeeds[clusterID] = puts
+            return
+        }
         // Who had just begun to fail is gone, and nobody else knows.
         victims = [:]
         if clusters.contains(clusterID) {
@@ -441,11 +448,22 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
     }
 
+    /// A prepared seed is judged by what the old members hold once they have stopped.
+    private func switchesToPreparedSeed() {
+        guard let record = world.record, let source = record.recovery?.source,
+            let id = record.seed(of: source).flatMap({ UInt64($0.clusterID, radix: 16) }),
+            let puts = preparedSeeds[id]
+        else { return }
+        makes(id, with: puts)
+    }
+
     /// What an ordered restore keeps of the members that it ends.
     private func savedStore(_ record: ClusterRecord) -> [String: String] {
-        if let name = record.recovery?.deferred?.members.first, let member = record.member(name) {
-            // Its directory goes to the trash, and `checkSafetyBackups` sees that it is saved.
-            return world.log(of: member)?.story.store ?? [:]
+        if let names = record.recovery?.deferred?.members {
+            // Their directories go to the trash, and `checkSafetyBackups` sees that one is saved.
+            let logs = names.compactMap(record.member).compactMap(world.log)
+            let newest = logs.max { ($0.lastTerm, $0.lastIndex) < ($1.lastTerm, $1.lastIndex) }
+            return newest?.story.store ?? [:]
         }
         guard let salvaged = record.recovery?.salvaged,
             let bytes = try? world.disk.read("\(world.root)/\(salvaged.snapshot)")

@@ -102,7 +102,8 @@ package final class OperatorSimulation {
             let status = world.status
             let plan = status?.plan.map { "\($0)" } ?? "no plan"
             let members = status?.members.map { "\($0.name) \($0.health)" } ?? []
-            let why = unsettled ?? "members keep being started or replaced"
+            var why = unsettled ?? "members keep being started or replaced"
+            if let ready = status?.condition(.ready) { why += "; \(ready.message)" }
             return world.stage.report(
                 OperatorChecker.convergence,
                 "the cluster did not converge within \(Self.patience / 1_000_000)s (\(why)): "

@@ -12,7 +12,7 @@ package final class Replica {
     package struct Story {
         package var roster = Roster()
         package var store: [String: String] = [:]
-        var revision: Int64 = 1
+        package var revision: Int64 = 1
 
         mutating func apply(_ command: Command) {
             roster.apply(command)

@@ -1,19 +1,19 @@
 /// A snapshot of a simulated member's data: its commands, each in a line, up to a whole number of
 /// pages, as a copied database has.
-struct SimulatedSnapshot {
+package struct SimulatedSnapshot {
     let commands: [Command]
 
-    init(_ commands: [Command]) { self.commands = commands }
+    package init(_ commands: [Command]) { self.commands = commands }
 
-    init(reading bytes: [UInt8]) {
+    package init(reading bytes: [UInt8]) {
         commands = bytes.split(separator: UInt8(ascii: "\n")).map { Command(Array($0)) }
     }
 
-    var bytes: [UInt8] {
+    package var bytes: [UInt8] {
         let lines = commands.flatMap { $0.bytes + [UInt8(ascii: "\n")] }
         let page = 512
         return lines + Array(repeating: UInt8(ascii: "\n"), count: page - lines.count % page)
     }
 
-    var story: Replica.Story { commands.reduce(into: Replica.Story()) { $0.apply($1) } }
+    package var story: Replica.Story { commands.reduce(into: Replica.Story()) { $0.apply($1) } }
 }

@@ -40,31 +40,10 @@ extension ScenarioTests {
             try #require(try await cluster.pods() == pods)
         }
     }
-
-    @Test(.allScenarios, .kubeLab)
-    func `a restore without room leaves the members serving until there is some`() async throws {
-        try await ScenarioCluster.run("room") { cluster in
-            let kept = try await cluster.backUpToClaim()
-            let pods = try await cluster.pods()
-            try await cluster.step("restore under a full quota") {
-                try await cluster.namespace.kubectl("create", "quota", "full", "--hard=pods=4")
-                try await cluster.patch(#"{"restore":{"id":"undo","from":{"backup":"latest"}}}"#)
-                try await cluster.waitUntilStalled(by: "RestoreFailed")
-                try #require(try await cluster.pods() == pods)
-            }
-            try await cluster.step("lift the quota", keeping: kept) {
-                try await cluster.namespace.kubectl("delete", "quota", "full")
-                try await pollKubernetes("the cluster is restored") {
-                    try await cluster.get("{.status.incarnation}") == "2"
-                }
-                try await cluster.waitUntilReady()
-            }
-        }
-    }
 }
 
 extension ScenarioCluster {
-    fileprivate func waitUntilStalled(by reason: String) async throws {
+    func waitUntilStalled(by reason: String) async throws {
         try await pollKubernetes("the cluster is stalled by \(reason)") {
             try await get(#"{.status.conditions[?(@.type=="Stalled")].reason}"#) == reason
         }

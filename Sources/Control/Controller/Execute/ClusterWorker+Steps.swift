@@ -243,7 +243,7 @@ extension Step {
     /// Reads or rewrites a whole database, during which a member may not respond.
     fileprivate var runsInBackground: Bool {
         switch self {
-        case .defragment, .compact, .compareHashes, .saveReplacedData: true
+        case .defragment, .compact, .compareHashes, .saveReplacedData, .prepareSeed: true
         default: false
         }
     }
@@ -251,7 +251,7 @@ extension Step {
     /// Blocks the reconcile for a time that grows with the database.
     fileprivate var copiesData: Bool {
         switch self {
-        case .salvage, .buildSeed, .retireOld: true
+        case .salvage, .makeRoom, .buildSeed, .retireOld: true
         default: false
         }
     }

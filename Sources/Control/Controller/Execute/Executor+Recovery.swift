@@ -49,12 +49,13 @@ extension Executor {
         try await changeMembers(&record) { record in
             record.restores = (record.restores ?? []) + [entry]
             record.beginRecovery(recovery, voters: voters)
+            if seen.seedAbsence != nil { record.reservedSeed?.stoppedFor = prepared.id }
         }
     }
 
     func cancelRecovery(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
         let busy = Outcome.notYet("a recovery process has not exited yet")
-        guard try await clearSeed(record) else { return busy }
+        guard try await clearUnreservedSeed(record) else { return busy }
         // If this step is interrupted, the recovery may go on, and must not count on its survivor.
         if record.recovery?.salvaged != nil || record.recovery?.deferred != nil {
             try await changeMembers(&record) { $0.abandonSurvivor() }
@@ -73,19 +74,15 @@ extension Executor {
         _ record: inout ClusterRecord,
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
-        for member in seen.members {
-            let state = await volumes.state(of: member.name, in: record)
-            guard state == member.directory else {
-                let what = "\(member.name)'s directory changed since it was last observed"
-                return .notYet("\(what) (\(state))")
-            }
-            if state == .intact { try await volumes.checkMovable(member.name) }
-        }
+        if let change = try await confirmAtRest(record, seen) { return change }
         guard let name else {
             guard record.recovery?.restore != nil else {
                 return .notYet("no surviving member is left")
             }
-            try await changeMembers(&record) { $0.buildWithoutSurvivor(nonce: newUID()) }
+            try await changeMembers(&record) { record in
+                record.buildWithoutSurvivor(nonce: newUID())
+                preparedSeed.offer(to: &record)
+            }
             return .changed(from: "no member has any data", to: "no safety backup is needed")
         }
         guard let end = seen.member(name)?.walEnd else {
@@ -94,6 +91,7 @@ extension Executor {
         try await changeMembers(&record) { record in
             record.chooseSurvivor(name, walEnd: end, nonce: newUID())
             record.deferSalvageIfPossible(seen)
+            preparedSeed.offer(to: &record)
         }
         let cause = record.member(name)?.departure?.cause
         let isSuspect = cause == .dataDiffers || cause == .removed
@@ -102,6 +100,34 @@ extension Executor {
             from: seen.members.map { "\($0.name): \($0.directory)" }.joined(separator: ", "),
             to: "\(name), whose WAL ends at \(end)\(warning)"
         )
+    }
+
+    func deferSalvage(
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        if let change = try await confirmAtRest(record, seen) { return change }
+        try await changeMembers(&record) { record in
+            record.deferSalvage(nonce: newUID())
+            preparedSeed.offer(to: &record)
+        }
+        return .done
+    }
+
+    /// Nil if every member's data is as observed, and unused.
+    private func confirmAtRest(
+        _ record: ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome? {
+        for member in seen.members {
+            let state = await volumes.state(of: member.name, in: record)
+            guard state == member.directory else {
+                let what = "\(member.name)'s directory changed since it was last observed"
+                return .notYet("\(what) (\(state))")
+            }
+            if state == .intact { try await volumes.checkMovable(member.name) }
+        }
+        return nil
     }
 
     func salvage(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
@@ -158,7 +184,7 @@ extension Executor {
         guard let name = record.recovery?.source?.survivor else { return .unchanged }
         // Without a source, a cancellation would not find a half-built seed.
         if record.recovery?.deferred != nil {
-            guard try await clearSeed(record) else {
+            guard try await clearUnreservedSeed(record) else {
                 return .notYet("a recovery process has not exited yet")
             }
         }
@@ -178,58 +204,6 @@ extension Executor {
             from: recovery.source?.survivor ?? "",
             to: "no snapshot; its directory will be moved to the trash unchanged"
                 + recovery.failureSuffix
-        )
-    }
-
-    func buildSeed(
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
-        let reported = await highestReportedRevision()
-        guard let recovery = record.recovery, let source = recovery.source,
-            let snapshot = recovery.seedSnapshot(reportedRevision: reported),
-            var next = record.successor(from: source)
-        else {
-            let what = "the recovery has no snapshot to start from"
-            throw OperatorError(.state, what, at: volumes.location)
-        }
-        guard try await clearSeed(record) else {
-            return .notYet("a process from the previous attempt has not exited yet")
-        }
-        let seed = next.members[0]
-        if record.accepted.spec.auth.enabled == true {
-            guard let passwords else { throw OperatorError.authUnsupported }
-            _ = try await passwords.save(for: record.accepted.spec.auth)
-        }
-        do throws(OperatorError) {
-            try await volumes.seed(seed, from: snapshot, token: source.token, in: record)
-        } catch {
-            let isDamage = error.code == .damaged
-            if recovery.canFallBackToSurvivor, isDamage || error.code == .process, !Task.isCancelled
-            {
-                let failure = Recovery.Failure(message: error.what, isDamage: isDamage)
-                try await changeMembers(&record) { $0.countFailedBuild(failure) }
-            }
-            throw error
-        }
-        // An unreadable status only lowers what is known to be lost.
-        let status = try? await records.status()
-        let now = clocks.wallNow()
-        if let loss = record.lossOfRecovery(status: status, backups: seen.backups, at: now) {
-            next.lastDataLoss = loss
-        }
-        let before = record.clusterID
-        try await changeMembers(&record) { $0 = next }
-        await runtime.reserve(record)
-        let caveats =
-            "; log entries not known to be committed were kept (\(source.undecided)); "
-            + "entries held only by the lost members are gone"
-        let revision = snapshot.revision + snapshot.bump
-        let after =
-            "cluster \(next.clusterID) with member \(seed.name), starting at revision \(revision)"
-        return .changed(
-            from: "cluster \(before)",
-            to: recovery.restore == nil ? after + caveats : after
         )
     }
 
@@ -253,22 +227,15 @@ extension Executor {
         guard try await volumes.clearRecoveryWork() else {
             return .notYet("a recovery process has not exited yet")
         }
-        try await volumes.clearFetchedSnapshot(of: recovery.restore)
+        // Clients wait only for a switch then, and the snapshot is deleted once they are served.
+        if recovery.deferred == nil { try await volumes.clearFetchedSnapshot(of: recovery.restore) }
         try await changeMembers(&record) { $0.finishRecovery() }
         await runtime.reserve(record)
         return .done
     }
 
-    /// Deletes the data of a seed that is not a member yet. False while a process uses it.
-    private func clearSeed(_ record: ClusterRecord) async throws(OperatorError) -> Bool {
-        guard let source = record.recovery?.source, let seed = record.seed(of: source)?.member,
-            record.member(seed.name) == nil
-        else { return true }
-        return try await volumes.clearSeed(seed.name)
-    }
-
     /// The highest revision in the last status; 0 if that is lost.
-    private func highestReportedRevision() async -> Int64 {
+    func highestReportedRevision() async -> Int64 {
         guard let status = try? await records.status() else { return 0 }
         let revisions: [Int64?] = [status.revision] + status.members.map(\.revision)
         return revisions.compactMap(\.self).max() ?? 0

@@ -1,6 +1,6 @@
 import Planning
 
-/// The steps that follow a restore with a `DeferredSalvage`. They do not change the record.
+/// The steps that follow a restore with a `DeferredSalvage`.
 extension Executor {
     func saveData(
         replacedBy restore: String,
@@ -15,9 +15,24 @@ extension Executor {
         )
     }
 
-    func skipData(replacedBy restore: String) async throws(OperatorError) -> Outcome {
+    func skipData(
+        replacedBy restore: String,
+        _ record: inout ClusterRecord
+    ) async throws(OperatorError) -> Outcome {
         guard let data = volumes.replacedData else { return .unchanged }
         try await data.skipData(replacedBy: restore)
+        try await releaseMembers(replacedBy: restore, &record)
         return .done
+    }
+
+    /// The record comes first: retired data could not be saved again after a crash.
+    func releaseMembers(
+        replacedBy restore: String,
+        _ record: inout ClusterRecord
+    ) async throws(OperatorError) {
+        var changed = record
+        guard let released = changed.releaseMembers(replacedBy: restore) else { return }
+        try await changeMembers(&record) { $0 = changed }
+        await volumes.replacedData?.retire(released, in: record)
     }
 }

@@ -97,8 +97,8 @@ final class ClusterObserver {
             let observed = await observeMember(member, in: record)
             seen.members.append(observed)
         }
-        // A recovery runs processes on data that belongs to no recorded member.
-        if record.recovery == nil {
+        // A recovery or restore runs processes on data that belongs to no recorded member.
+        if record.recovery == nil, record.reservedSeed == nil {
             seen.strays = await runtime.strays(besides: record.members.map(\.name))
         }
         if needsWALEnds(seen) { await readWALEnds(&seen) }

@@ -19,7 +19,7 @@ package protocol VolumeReader: Sendable {
     /// Trash that has been kept long enough, oldest first. It may still be needed.
     func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash]
 
-    /// Why the restore that is due cannot place its first member; nil if nothing stands in the way.
+    /// Why the seed that is reserved or being built has no place; nil if nothing stands in the way.
     func seedAbsence(of record: ClusterRecord) async -> Absence?
 
     /// What exists of a cluster that has no record.
@@ -182,10 +182,24 @@ package protocol Volumes: VolumeReader {
     /// Deletes what `seed` made. If a process still uses it, stops that and returns false.
     func clearSeed(_ member: String) async throws(OperatorError) -> Bool
 
+    /// Like `clearSeed`, and gives up the place of a reserved seed for good.
+    func releaseSeed(_ member: String) async throws(OperatorError) -> Bool
+
+    /// Takes what a recovery still needs from the volumes of members that are to lose their Pods.
+    func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
+
     /// Deletes the operator's copies of the snapshot that a finished recovery may have fetched.
     func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError)
 }
 
 extension Volumes {
     package var replacedData: (any ReplacedData)? { nil }
+
+    package func releaseSeed(_ member: String) async throws(OperatorError) -> Bool {
+        try await clearSeed(member)
+    }
+
+    /// By default, a volume can be read without its member.
+    package func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
+    {}
 }

@@ -111,6 +111,8 @@ package struct Absence: Hashable, Sendable, Codable {
         case outOfMemory
         /// The runtime cannot tell now, so a loss that was known before is not disproved.
         case unconfirmed
+        /// A seed's Pod exceeds a quota or fits no node, but may fit once other Pods are gone.
+        case noRoom
     }
 
     package var message: String

@@ -73,6 +73,7 @@ package struct Observation: Hashable, Sendable {
     /// Why the first member of a restored cluster has no place to run yet; nil if it has one, or
     /// needs none.
     package var seedAbsence: Absence?
+    package var seedBuild: SeedBuild?
     /// Members ignore that their data has authentication enabled; nil if unknown.
     package var isAuthenticationIgnored: Bool?
     /// Nil if the cluster shows no sign of authentication or TLS.

@@ -51,6 +51,10 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var unmanagedVoters: [UnmanagedVoter]?
     /// Set while the cluster is being rebuilt.
     package var recovery: Recovery?
+    /// Set while a requested restore prepares the cluster that replaces this one.
+    package var reservedSeed: ReservedSeed?
+    /// Oldest first; nil if there are none.
+    package var replaced: [ReplacedCluster]?
     /// Every restore ever started, oldest first; nil if there are none.
     package var restores: [RestoreRecord]?
     /// The data lost by the last recovery, or restore after a total loss; nil if there was none.
@@ -84,7 +88,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         case members, nextOrdinal, departed
         case unmanagedVoters = "strangers"
         case recovery, restores, lastDataLoss, predecessors, rollout, defaults, accepted, applied
-        case retiringTLS, source, sourceFolder
+        case retiringTLS, source, sourceFolder, reservedSeed, replaced
     }
 
     /// A member's address and its pair of ports within a block. A removed member frees its slot,
@@ -357,7 +361,6 @@ extension ClusterRecord {
 
     package var slots: [Slot] { members.map(\.slot) }
 
-    /// Only for the wording of advice.
     var isOnKubernetes: Bool { members.contains { $0.slot.domain != nil } }
 
     /// The free slots, least recently used first: a lagging member may still associate an address

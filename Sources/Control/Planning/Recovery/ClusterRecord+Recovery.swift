@@ -21,7 +21,7 @@ extension ClusterRecord {
             lastTerm: walEnd.term,
             lastIndex: walEnd.index,
             undecided: walEnd.undecided,
-            token: "\(name)-\(uid)-\(incarnation + 1)-\(nonce)"
+            token: successorToken(nonce: nonce)
         )
         recovery?.source = source
         recovery?.phase = .salvaging
@@ -46,6 +46,7 @@ extension ClusterRecord {
         recovery?.source = nil
         recovery?.salvaged = nil
         recovery?.deferred = nil
+        recovery?.room = nil
         recovery?.failedSalvages = nil
         recovery?.lastFailure = nil
     }
@@ -95,9 +96,10 @@ extension ClusterRecord {
     /// The record of the new cluster, whose only member is the seed. Nil if the survivor or its
     /// configuration is unknown.
     package func successor(from source: Recovery.Source) -> ClusterRecord? {
-        guard let (first, newID) = seed(of: source), let survivor = member(source.survivor),
+        guard let (first, newID) = seed(of: source),
+            let model = member(source.model ?? source.survivor),
             // Prefer the configuration that is known to start.
-            let launch = survivor.lastGood ?? survivor.launch
+            let launch = model.lastGood ?? model.launch
         else { return nil }
         var next = self
         next.succeed(with: first, clusterID: newID, token: source.token)
@@ -128,13 +130,7 @@ extension Recovery {
     package func seedSnapshot(reportedRevision: Int64) -> Salvaged? {
         guard let restore else { return salvaged }
         let replaced: Int64 = salvaged?.revision ?? deferred?.revision ?? 0
-        let known = max(restore.past?.revision ?? 0, replaced, reportedRevision)
-        return Salvaged(
-            snapshot: restore.snapshot,
-            hasHash: restore.hasHash,
-            revision: restore.revision,
-            bump: Recovery.bump(of: restore.revision, beyond: known)
-        )
+        return restore.seedSnapshot(beyond: max(replaced, reportedRevision))
     }
 
     /// What to add to a snapshot's revision, so that no revision that a client may have read is
@@ -142,6 +138,18 @@ extension Recovery {
     fileprivate static func bump(of revision: Int64, beyond known: Int64) -> Int64 {
         let last = max(revision, known)
         return last - revision + leap(from: last)
+    }
+}
+
+extension PreparedRestore {
+    /// - Parameter revision: The highest that the cluster to be replaced may have reached.
+    package func seedSnapshot(beyond revision: Int64) -> Recovery.Salvaged {
+        Recovery.Salvaged(
+            snapshot: snapshot,
+            hasHash: hasHash,
+            revision: self.revision,
+            bump: Recovery.bump(of: self.revision, beyond: max(past?.revision ?? 0, revision))
+        )
     }
 }
 

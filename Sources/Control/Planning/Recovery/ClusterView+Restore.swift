@@ -110,6 +110,8 @@ extension ClusterView {
         seen.prepared?.snapshot.isEmpty == false && record.phase == .bootstrapped
             && record.recovery == nil && !spec.paused && seen.quorumLostSince == nil
             && wantedRestore == nil
+            // Deleting a large file takes seconds, which waiting clients would notice.
+            && !(isMeantToRun && record.restores?.last?.awaitsService == true)
     }
 }
 

@@ -6,31 +6,54 @@ package struct DeferredSalvage: Hashable, Sendable, Codable {
     /// What a serving member reported when the restore began.
     package var revision: Int64
     package var appliedIndex: UInt64
-    /// The members to make the snapshot from, best first. Empty until the survivor is selected.
+    /// The members to make the snapshot from. Empty until they have stopped.
     package var members: [String] = []
     /// The survivor's configuration, whose binary can read the data of all of them.
     package var launch: LaunchRecord?
 
     /// An entry adds at most one revision, so `Recovery.leap` covers this many later entries.
     fileprivate static let maxLaterEntries: UInt64 = 500_000_000
+    /// No cluster appends that many in this time.
+    static let maxDelay = Duration.seconds(600)
 
     package init(revision: Int64, appliedIndex: UInt64) {
         self.revision = revision
         self.appliedIndex = appliedIndex
     }
 
-    /// Nil if the old data must be read first: its revision is unknown without a quorum, and an
-    /// automatic restore compares it with the backup's.
+    /// Nil if the old data must be read first: its revision is unknown without a quorum, an
+    /// automatic restore compares it with the backup's, and a seed without room displaces it.
     package init?(for restore: PreparedRestore, _ seen: Observation) {
         guard RestoreOrigin(id: restore.id) == .requested, VoterSet(seen).hasQuorum,
-            let probe = seen.serving.first?.probe, let revision = probe.revision,
+            seen.seedAbsence == nil, let probe = seen.serving.first?.probe,
+            let revision = probe.revision,
             let index = probe.appliedIndex
         else { return nil }
         self.init(revision: revision, appliedIndex: index)
     }
 }
 
+extension DeferredSalvage {
+    /// The members in the order in which Raft would elect them (safety rule 3, newest survivor).
+    /// Those without a readable WAL come last.
+    package static func rank(_ members: [String], by ends: [String: WALEnd]) -> [String] {
+        func position(_ name: String) -> (UInt64, UInt64) {
+            (ends[name]?.term ?? 0, ends[name]?.index ?? 0)
+        }
+        return members.sorted { position($0) > position($1) }
+    }
+}
+
 extension ClusterRecord {
+    /// Moves on to `building` without a survivor. The salvage chooses among all members.
+    package mutating func deferSalvage(nonce: String) {
+        let (names, launch) = (members.map(\.name), members[0].launch)
+        chooseSurvivor(names[0], walEnd: WALEnd(term: 0, index: 0, commit: 0), nonce: nonce)
+        recovery?.deferred?.members = names
+        recovery?.deferred?.launch = launch
+        recovery?.phase = .building
+    }
+
     /// Moves on from a survivor that was just selected to `building`, if the salvage can wait.
     package mutating func deferSalvageIfPossible(_ seen: Observation) {
         guard var deferred = recovery?.deferred, let source = recovery?.source,
@@ -67,6 +90,8 @@ package struct UnsavedData: Hashable, Sendable {
     package var lastFailure: Recovery.Failure?
     /// When the last attempt failed, on the monotonic clock.
     package var failedAt: Duration?
+    /// It has been made, and the `ReplacedCluster` is yet to be released.
+    package var isSaved = false
 
     package init(restore: String) {
         self.restore = restore

@@ -34,10 +34,22 @@ package struct Recovery: Hashable, Sendable, Codable {
     package var failedBuilds: Int?
     /// The last failure counted in `failedSalvages` or `failedBuilds`.
     package var lastFailure: Failure?
+    /// Set once stopped members have given up their Pods, so that the seed's fits.
+    package var room: Room?
     /// The old members whose directories are yet to be moved to the trash.
     package var retiring: [String]
     /// The old cluster's ID, once the new cluster has replaced it.
     package var clusterID: String?
+
+    package struct Room: Hashable, Sendable, Codable {
+        package var members: [String]
+        package var at: Timestamp
+
+        package init(members: [String], at: Timestamp) {
+            self.members = members
+            self.at = at
+        }
+    }
 
     package struct Failure: Hashable, Sendable, Codable {
         package var message: String
@@ -59,6 +71,8 @@ package struct Recovery: Hashable, Sendable, Codable {
         /// The number of entries at the end of its log that it did not know to be committed.
         package var undecided: UInt64
         package var token: String
+        /// The member whose slot and configuration the seed takes, if not the survivor.
+        package var model: String?
 
         package init(
             survivor: String,
@@ -117,17 +131,18 @@ extension Recovery {
 }
 
 extension ClusterRecord {
-    /// The first member of the new cluster, and that cluster's ID. It takes the slot of the
-    /// survivor, which never runs again, unless members have host names of their own.
+    /// The first member of the new cluster, and that cluster's ID. It takes the slot of an
+    /// old member, which never runs again, unless members have host names of their own.
     package func seed(of source: Recovery.Source) -> (member: Member, clusterID: String)? {
-        guard let survivor = member(source.survivor) else { return nil }
-        let seedName = "\(name)-\(nextOrdinal)"
-        let slot = survivor.slot.domain.map { Slot(member: seedName, domain: $0) } ?? survivor.slot
-        let tls = survivor.hasPeerTLS
+        guard let model = member(source.model ?? source.survivor) else { return nil }
+        let ordinal = reservedSeed?.ordinal ?? nextOrdinal
+        let seedName = "\(name)-\(ordinal)"
+        let slot = model.slot.domain.map { Slot(member: seedName, domain: $0) } ?? model.slot
+        let tls = model.hasPeerTLS
         let identity = ExpectedIdentity(peerURLs: [slot.peerURL(tls: tls)], token: source.token)
         let seed = Member(
             name: seedName,
-            ordinal: nextOrdinal,
+            ordinal: ordinal,
             slot: slot,
             id: identity.memberIDs[0],
             launched: true,
@@ -143,6 +158,7 @@ extension ClusterRecord {
         unmanagedVoters = nil
         recovery?.clusterID = self.clusterID
         members = [seed]
+        reservedSeed = nil
         nextOrdinal = max(nextOrdinal, seed.ordinal + 1)
         self.clusterID = clusterID
         self.token = token
@@ -151,5 +167,15 @@ extension ClusterRecord {
         phase = .bootstrapped
         recovery?.phase = .retiring
         recovery?.retiring = old.map(\.name)
+        guard isOnKubernetes, let recovery, let restore = recovery.restore,
+            let names = recovery.deferred?.members
+        else { return }
+        let held = ReplacedCluster(
+            restore: restore.id,
+            incarnation: incarnation - 1,
+            members: names.compactMap { name in old.first { $0.name == name } },
+            recovery: recovery
+        )
+        replaced = (replaced ?? []) + [held]
     }
 }

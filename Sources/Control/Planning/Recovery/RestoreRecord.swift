@@ -190,11 +190,16 @@ extension Observation {
             wanted.id != RestoreOrigin.earlierClusterID
         {
             let known = prepared?.answers(wanted) == true ? prepared : nil
-            let failure = known?.failure
+            let build = known.flatMap(seedBuild(from:))
+            let isBuilding = runningStep?.preparesSeed == true
+            let failure = known?.failure ?? (isBuilding ? nil : build?.failure)
+            let isFetched = known != nil && RestoreOrigin(id: wanted.id) == .requested
+            let step =
+                isFetched ? ClusterView.seedProgress : RestoreOrigin(id: wanted.id).preparation
             return RestoreStatus(
                 id: wanted.id,
                 phase: failure == nil || fetching != nil ? .preparing : .failed,
-                message: fetching ?? failure ?? RestoreOrigin(id: wanted.id).preparation,
+                message: fetching ?? failure ?? step,
                 time: known?.tried ?? now.wall
             )
         }
@@ -208,7 +213,9 @@ extension Observation {
         return restores.suffix(10).reversed().enumerated().map { place, restore in
             let isRunning = place == 0 && record.recovery?.restore?.id == restore.id
             var step: String? = isRunning ? record.recovery?.restoreProgress : nil
-            if step == nil, let unsaved = unsavedData, unsaved.restore == restore.id {
+            if step == nil, let unsaved = unsavedData, unsaved.restore == restore.id,
+                !unsaved.isSaved
+            {
                 let failure: String = unsaved.lastFailure.map { ": \($0.message)" } ?? ""
                 step = "the replaced data is in the trash, and not saved yet\(failure)"
             }

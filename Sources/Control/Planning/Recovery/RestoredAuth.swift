@@ -26,9 +26,11 @@ package enum RestoredAuth: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// For the first member of the cluster that the running restore or recovery builds.
+    /// For the first member of the cluster that a restore or recovery builds.
     package func restoredAuth(of seed: Member) -> RestoredAuth {
-        let isEmbeddedRestore = recovery?.restore != nil && seed.launch?.isEmbedded != false
+        // Only a restore builds its seed before it begins.
+        let isRestore = recovery == nil || recovery?.restore != nil
+        let isEmbeddedRestore = isRestore && seed.launch?.isEmbedded != false
         return RestoredAuth(accepted.spec.auth, in: self, isEmbeddedRestore: isEmbeddedRestore)
     }
 }

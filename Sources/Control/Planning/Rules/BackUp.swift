@@ -46,6 +46,8 @@ extension ClusterView {
         }
         let isContinuous = spec.backup.continuous.isEnabled
         guard let last = backups.last, last.incarnation == record.incarnation else {
+            // It would slow the new members down, and could not upload the safety backup.
+            if awaitsFirstSave { return nil }
             // After a recovery or restore, earlier backups no longer describe the cluster.
             let isRebuilt = backups.last.map { $0.incarnation < record.incarnation } ?? false
             return isRebuilt || takesBackups(backups)

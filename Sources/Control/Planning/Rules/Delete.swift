@@ -43,8 +43,8 @@ extension ClusterView {
         }
         let why = "the cluster is being deleted"
         if let stop = stopAll(because: why, .deleting) { return stop }
-        // That step writes to the cluster's directory, and would create it again.
-        if let step = seen.runningStep, step.savesReplacedData {
+        // These steps write to the cluster's directory, and would create it again.
+        if let step = seen.runningStep, step.savesReplacedData || step.preparesSeed {
             return .wait(for: step.end, because: why, .deleting)
         }
         return .act(.discard, because: why, .deleting)

@@ -6,7 +6,8 @@ package func needsWALEnds(_ seen: Observation) -> Bool {
     guard case .read(let record) = seen.record, record.recovery?.phase == .stopping,
         !seen.spec.paused, seen.members.allSatisfy({ $0.process == .none || !$0.isOwn })
     else { return false }
-    return ClusterView(record, seen).memberWithUnknownData == nil
+    let cluster = ClusterView(record, seen)
+    return cluster.memberWithUnknownData == nil && !cluster.mayRankMembersLater
 }
 
 extension ClusterView {
@@ -18,6 +19,10 @@ extension ClusterView {
     /// Takes a recovery or restore through its phases. No other rule runs meanwhile.
     func recover(_ findings: inout Findings) -> [Proposal] {
         guard let recovery = record.recovery else { return [] }
+        // The recovery builds its seed in the same place.
+        if let step = seen.runningStep, step.preparesSeed {
+            return [.wait(for: step.end, because: recovery.why)]
+        }
         if let unconfirmed = unconfirmedLoss(in: recovery) { return [awaitReachable(unconfirmed)] }
         if let why = reasonToCancel(recovery) { return [.act(.cancelRecovery, because: why)] }
         switch recovery.phase {
@@ -60,11 +65,13 @@ extension ClusterView {
             if spec.restore?.id != restore.id {
                 return "restore \(restore.id) was removed from spec.restore"
             }
+            if let failure = seedFailure(in: recovery) { return failure }
         } else if record.desired == .down {
             return "the cluster was stopped with `etcd-operator down`"
         } else if spec.replicas == 0 {
             return "spec.replicas is 0"
-        } else if !hasLostQuorum {
+        } else if !hasLostQuorum, recovery.room == nil {
+            // Without their Pods, the members that made room cannot show their loss any more.
             let unknown = members.filter { $0.health == .unreachable }
             return unknown.isEmpty
                 ? "a majority of the voters have their data again"
@@ -75,7 +82,9 @@ extension ClusterView {
     }
 
     private func selectSurvivor(_ recovery: Recovery, _ findings: inout Findings) -> [Proposal] {
-        if let stop = stopAll(because: recovery.why, .recovering, refusedPhase: .refused) {
+        if var stop = stopAll(because: recovery.why, .recovering, refusedPhase: .refused) {
+            // Clients are waiting, and an agent reports an exit only when it is asked.
+            if !stop.plan.steps.isEmpty { stop.plan.recheckAfter = .milliseconds(200) }
             return [stop]
         }
         let moves = returnMisplacedDirectories()
@@ -88,10 +97,23 @@ extension ClusterView {
         }
         let intact = members.filter { $0.directory == .intact }
         let candidates = intact.compactMap(Candidate.init)
+        if candidates.isEmpty, mayRankMembersLater {
+            return [.act(.deferSalvage, because: recovery.why)]
+        }
         guard candidates.count == intact.count, !intact.isEmpty || recovery.restore != nil else {
             return [.wait(for: "the surviving members' WALs to be read", because: recovery.why)]
         }
         return [.act(.chooseSurvivor(member: candidates.max()?.name), because: recovery.why)]
+    }
+
+    /// Reading the WALs takes longer the larger they are. A deferred salvage can do it later, if
+    /// any member would do as its source.
+    fileprivate var mayRankMembersLater: Bool {
+        guard let recovery = record.recovery, recovery.deferred != nil else { return false }
+        let age = seen.now.wall.since(recovery.at)
+        let programs = Set(members.map { $0.record.launch?.program })
+        return age >= .zero && age < DeferredSalvage.maxDelay && programs.count == 1
+            && members.allSatisfy { $0.directory == .intact && $0.departure == nil }
     }
 
     private func salvage(_ recovery: Recovery) -> Proposal {
@@ -145,6 +167,7 @@ extension ClusterView {
             return .wait(for: "the state of the delta log", because: absence.message)
         }
         guard let wanted = restoreBeyondSurvivor else {
+            if let absence = seen.seedAbsence { return placeSeed(absence, in: recovery) }
             return .act(.buildSeed, because: recovery.why)
         }
         let fetched = seen.fetched(for: wanted)

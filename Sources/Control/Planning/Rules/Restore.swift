@@ -1,8 +1,8 @@
 import ClusterAPI
 
 extension ClusterView {
-    /// Begins a restore once its snapshot is fetched and verified. Until then the members keep
-    /// serving, and if the fetch fails nothing changes.
+    /// Begins a restore once its snapshot is fetched and its first member is built. Until then the
+    /// members keep serving, and a failure changes nothing.
     func restore(_ findings: inout Findings) -> [Proposal] {
         guard record.phase == .bootstrapped, let wanted = wantedRestore else { return [] }
         // A restore that sets or disables the passwords lets a locked-out operator in again.
@@ -14,27 +14,28 @@ extension ClusterView {
             return []
         }
         let begin = beginRestore(wanted, &findings)
-        guard !begin.isEmpty, let delay = delayOfRestore else { return begin }
-        if delay.isTransient {
-            let message = "restore \(wanted.id) is waiting for \(delay.message)"
-            findings.note(.underway, .restorePreparing, message)
-            findings.waitIfIdle(
-                .wait(for: "a Pod", because: message, .running, recheckAfter: .milliseconds(300))
-            )
-        } else {
-            let message = "cannot start restore \(wanted.id) without \(delay.message)"
-            findings.note(.unmet, .restoreFailed, message)
+        guard !begin.isEmpty, let prepared = seen.fetched(for: wanted) else {
+            return reserveSeedDuringFetch(for: wanted)
         }
-        return []
+        // No member is stopped before all can be reached.
+        if let member = members.first(where: { $0.absence != nil }), var absence = member.absence {
+            absence.message = "\(member.name): \(absence.message)"
+            noteDelay(of: wanted.id, by: absence, &findings)
+            return []
+        }
+        return prepareSeed(from: prepared, &findings) ?? begin
     }
 
-    /// No member is stopped before all can be reached, and the new cluster's first member too.
-    private var delayOfRestore: Absence? {
-        for member in members {
-            guard let absence = member.absence else { continue }
-            return Absence("\(member.name): \(absence.message)", isTransient: absence.isTransient)
+    func noteDelay(of restore: String, by absence: Absence, _ findings: inout Findings) {
+        guard absence.isTransient else {
+            let message = "cannot start restore \(restore) without \(absence.message)"
+            return findings.note(.unmet, .restoreFailed, message)
         }
-        return seen.seedAbsence
+        let message = "restore \(restore) is waiting for \(absence.message)"
+        findings.note(.underway, .restorePreparing, message)
+        findings.waitIfIdle(
+            .wait(for: "a Pod", because: message, .running, recheckAfter: .milliseconds(300))
+        )
     }
 
     /// Proposes nothing while the snapshot is missing; the notes say why.

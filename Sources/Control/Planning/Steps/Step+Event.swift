@@ -39,10 +39,11 @@ extension Step {
         case .rollBack: .rolledBack
         case .haltRollout: .rolloutHalted
         case .finishRollout: .rolledOut
+        case .reserveSeed, .prepareSeed, .releaseSeed, .makeRoom, .releaseReplacedMembers: nil
         case .beginRestore: .restoreBegun
         case .beginRecovery: .recoveryBegun
         case .cancelRecovery: .recoveryCancelled
-        case .chooseSurvivor: .survivorChosen
+        case .chooseSurvivor, .deferSalvage: .survivorChosen
         case .salvage, .saveReplacedData: .salvaged
         case .abandonSurvivor: .survivorAbandoned
         case .skipSalvage, .skipReplacedData: .salvageSkipped

@@ -41,10 +41,15 @@ extension Step {
         case .rollBack: "RollBackMember"
         case .haltRollout: "HaltRollout"
         case .finishRollout: "CompleteRollout"
+        case .reserveSeed: "ReserveSeedMember"
+        case .prepareSeed: "PrepareSeedMember"
+        case .releaseSeed: "ReleaseSeedMember"
+        case .makeRoom: "MakeRoom"
+        case .releaseReplacedMembers: "ReleaseReplacedMembers"
         case .beginRestore: "BeginRestore"
         case .beginRecovery: "BeginRecovery"
         case .cancelRecovery: "CancelRecovery"
-        case .chooseSurvivor: "SelectSurvivor"
+        case .chooseSurvivor, .deferSalvage: "SelectSurvivor"
         case .salvage, .saveReplacedData: "SnapshotSurvivor"
         case .abandonSurvivor: "AbandonSurvivor"
         case .skipSalvage, .skipReplacedData: "SkipSafetyBackup"
@@ -67,12 +72,13 @@ extension Step {
             member
         case .remove(let id): "\(id)"
         case .chooseSurvivor(let member): member
-        case .stop(let members): members.joined(separator: ",")
+        case .stop(let members), .makeRoom(let members): members.joined(separator: ",")
         case .allocate, .adopt, .rebuildRecord, .begin, .markBootstrapped, .setDesiredState,
             .discard, .purge, .allocateMember, .compareHashes, .compact, .disarm, .beginRollout,
             .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery, .salvage,
             .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld, .saveReplacedData,
-            .skipReplacedData, .enableAuthentication, .updateRootUsers, .disableAuthentication:
+            .skipReplacedData, .enableAuthentication, .updateRootUsers, .disableAuthentication,
+            .reserveSeed, .prepareSeed, .releaseSeed, .releaseReplacedMembers, .deferSalvage:
             nil
         }
     }

@@ -85,11 +85,19 @@ package enum Step: Hashable, Sendable {
 
     // Recovery and restore.
 
+    /// Set a name aside for the restored cluster's first member.
+    case reserveSeed
+    /// Build that member's data while the cluster serves, with the configuration of another.
+    case prepareSeed(PreparedRestore, like: String)
+    /// Delete that data, which no restore needs any more.
+    case releaseSeed
     case beginRestore(PreparedRestore)
     case beginRecovery
     case cancelRecovery
     /// Record whose data is salvaged; nil if no member has any.
     case chooseSurvivor(member: String?)
+    /// Leave both the choice and the snapshot until the new cluster serves.
+    case deferSalvage
     /// Make a snapshot of all that the survivor holds.
     case salvage
     /// Return to selecting a survivor, after marking this one as damaged if a reason is given.
@@ -98,7 +106,9 @@ package enum Step: Hashable, Sendable {
     case skipSalvage
     /// Continue a recovery from the survivor instead of the newer backup.
     case dropRestore
-    /// Create the first member of the new cluster.
+    /// Give up the Pods of stopped members, so that the seed's fits.
+    case makeRoom(members: [String])
+    /// Create the first member of the new cluster, unless it is prepared, and record that cluster.
     case buildSeed
     /// Mark the old members' directories as retired, and move them to the trash.
     case retireOld
@@ -106,6 +116,8 @@ package enum Step: Hashable, Sendable {
     case saveReplacedData(restore: String)
     /// Leave a finished restore without a safety backup.
     case skipReplacedData(restore: String)
+    /// Give up the Pods that were kept for a restore's safety backup.
+    case releaseReplacedMembers(restore: String)
 
     /// It is complete only when a process has exited.
     var endsProcess: Bool {
@@ -131,7 +143,8 @@ package enum Step: Hashable, Sendable {
             .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery,
             .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed,
             .retireOld, .saveReplacedData, .skipReplacedData, .enableAuthentication,
-            .updateRootUsers, .disableAuthentication:
+            .updateRootUsers, .disableAuthentication, .reserveSeed, .prepareSeed, .releaseSeed,
+            .makeRoom, .releaseReplacedMembers, .deferSalvage:
             false
         }
     }

@@ -6,40 +6,6 @@ package import Planning
 /// A restore: the fetched snapshot goes from the work Pod to the seed, and the survivor's snapshot
 /// goes to the work Pod as the safety backup.
 extension PodRuntime {
-    /// Where a snapshot is read or written.
-    enum SnapshotHolder {
-        case member(String)
-        case work
-    }
-
-    /// Returns the snapshot's SHA-256, as the source computed it.
-    func copySnapshot(
-        _ path: String,
-        from source: SnapshotHolder,
-        to target: SnapshotHolder
-    ) async throws(OperatorError) -> String {
-        var offset: Int64 = 0
-        while true {
-            let result: OrderResult
-            switch source {
-            case .member(let name):
-                result = try await send(.readSnapshot(path: path, offset: offset), to: name)
-            case .work: result = try await work.send(.readSnapshot(path: path, offset: offset))
-            }
-            let chunk = try result.required(\.chunk)
-            switch target {
-            case .member(let name):
-                try await send(.writeSnapshot(chunk: chunk, offset: offset), to: name)
-            case .work: try await work.send(.writeSnapshot(chunk: chunk, offset: offset))
-            }
-            if let digest = result.sha256 { return digest }
-            guard chunk.count > 0 else {
-                throw OperatorError(.control, "the snapshot \(path) ends without a checksum")
-            }
-            offset += Int64(chunk.count)
-        }
-    }
-
     func copyFetchedSnapshot(
         of restore: PreparedRestore,
         to seed: String,
@@ -89,12 +55,14 @@ extension PodRuntime {
         )
     }
 
-    /// Runs before the new cluster replaces the old one: only until then is the survivor's Pod
-    /// maintained, and can the restore be canceled (safety rule 8).
-    func copySafetyBackup(of record: ClusterRecord) async throws(OperatorError) {
+    /// Copies the survivor's snapshot, if the restore has made one, to the work Pod.
+    package func evacuate(
+        _ members: [String],
+        in record: ClusterRecord
+    ) async throws(OperatorError) {
         guard let recovery = record.recovery, let restore = recovery.restore,
             let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor,
-            let next = record.clusterBeingBuilt
+            members.contains(survivor), let next = record.clusterBeingBuilt
         else { return }
         if agents[survivor].volume.state == .gone {
             let message = "restore \(restore.id) has no safety backup: \(survivor) lost its data"
@@ -104,7 +72,7 @@ extension PodRuntime {
         try await work.send(.keepSafetyBackup(record: next, sha256: digest))
     }
 
-    /// `seed` has done this.
+    /// `evacuate` has done this, or the record has a `ReplacedCluster`.
     package func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError) {}
 
     package func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError) {

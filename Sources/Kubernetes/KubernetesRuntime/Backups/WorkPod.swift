@@ -163,13 +163,9 @@ final class WorkPod: Sendable {
         if reader.cachedNode(of: pod)?.isReady == false { return nil }
         let key = "\(pod.uid) \(address) \(credentials.hashValue)"
         if work.withLock({ $0.agentKey }) != key {
-            let client = AgentClient(
-                podIP: address,
-                hostName: "\(pod.name).\(context.name.peerDomain)",
-                podUID: pod.uid,
-                member: pod.name,
-                credentials: credentials
-            )
+            let recipient = AgentRequest.Recipient(member: pod.name, podUID: pod.uid)
+            let hostName = "\(pod.name).\(context.name.peerDomain)"
+            let client = context.connectWork(recipient, address, hostName, credentials)
             work.withLock { state in
                 state.agent = client
                 state.agentKey = key
@@ -213,7 +209,7 @@ final class WorkPod: Sendable {
         let started = try await send(.startJob(job: job)).required(\.job)
         let startedAt = context.clocks.monotonicNow()
         while !Task.isCancelled {
-            try? await Task.sleep(for: .milliseconds(250))
+            await context.sleep(.milliseconds(250))
             await inspect()
             let known = work.withLock { $0 }
             // The cluster needs no work Pod any more.

@@ -44,7 +44,9 @@ struct WorkState: Sendable {
         if let new {
             report = new
             reportedAt = now
-            mayHoldSafetyBackup = !new.unstoredSafetyBackups.isEmpty || record.recovery != nil
+            mayHoldSafetyBackup =
+                !new.unstoredSafetyBackups.isEmpty || record.recovery != nil
+                || record.replaced != nil
             store = record.accepted.spec.backup.store
             awaySince = nil
             silentSince = nil

@@ -58,7 +58,7 @@ final class MemberAgents: Sendable {
         let member = record.member(name)
         evidence.id = member?.id?.description
         evidence.isLaunched = member?.launched ?? false
-        evidence.isHibernating = record.wantsNoPods
+        evidence.isHibernating = record.wantsNoPod(for: name)
         evidence.isPaused = record.accepted.spec.paused
         evidence.upkeepFailure = self[name].upkeepFailure
         if let id = evidence.id {

@@ -33,7 +33,7 @@ package struct MemberEvidence: Sendable {
     package var isLaunched = false
     /// A user has listed it in the annotation `lost-members`.
     package var isDeclaredLost = false
-    /// The cluster is meant to have no Pods.
+    /// It is meant to have no Pod.
     package var isHibernating = false
     package var isPaused = false
 
@@ -103,6 +103,15 @@ package struct MemberEvidence: Sendable {
 
     /// Its agent reports that no member process runs.
     var isIdle: Bool { report != nil && report?.processID == nil }
+
+    /// It has a PVC, and only other Pods keep its own from being created or scheduled.
+    var lacksRoom: Bool {
+        guard claim != nil else { return false }
+        guard let pod else { return upkeepFailure?.contains("exceeded quota") == true }
+        guard pod.nodeName == nil, let cause = pod.schedulingFailure else { return false }
+        let shortages = ["Insufficient", "Too many pods", "anti-affinity", "topology spread"]
+        return shortages.contains { cause.contains($0) }
+    }
 
     /// Its agent runs, but could not start it.
     var isAgentUnusable: Bool {

@@ -7,33 +7,22 @@ import Synchronization
 
 /// A recovery: the survivor's agent makes a snapshot, and the seed's agent restores it.
 extension PodRuntime {
-    /// The cluster whose seed needs a Pod. A requested restore gets one as soon as its snapshot is
-    /// fetched, so that no member is stopped for a seed that finds no room.
-    func wantedSuccessor(of record: ClusterRecord) -> ClusterRecord? {
-        if let built = record.clusterBeingBuilt { return built }
-        guard record.phase == .bootstrapped, !record.wantsNoPods,
-            let wanted = record.accepted.spec.restore
-        else { return nil }
-        if let recovery = record.recovery {
-            let isUnderway = recovery.restore?.id == wanted.id && recovery.phase != .retiring
-            return isUnderway ? record.likelySuccessor : nil
-        }
-        // The last report will do: the Pod should outlast a restart of the work Pod.
-        guard !record.hasRestored(wanted.id), let prepared = work.state.report?.prepared,
-            prepared.id == wanted.id, prepared.failure == nil
-        else { return nil }
-        return record.likelySuccessor
-    }
-
     package func seedAbsence(of record: ClusterRecord) async -> Absence? {
-        guard record.recovery == nil, let seed = wantedSuccessor(of: record)?.members.first?.name
-        else { return nil }
+        guard let seed = record.clusterWithSeed?.members.first?.name else { return nil }
         await agents.inspect(seed, in: record)
         if isReachable(seed) { return nil }
-        let absence = agents[seed].absence
-        var message = "\(seed), the restored cluster's first member: \(absence.message)"
-        if !absence.isTransient { message += "; a restore needs room for one more Pod and PVC" }
-        return Absence(message, isTransient: absence.isTransient)
+        let known = agents[seed]
+        var absence = Absence(
+            "\(seed), the new cluster's first member: \(known.absence.message)",
+            isTransient: known.absence.isTransient,
+            cause: known.evidence.lacksRoom ? .noRoom : nil
+        )
+        if absence.isTransient { return absence }
+        absence.message +=
+            known.evidence.claim?.isUnbound == false
+            ? "; fix that, or delete \(location(of: seed)), which holds only a copy"
+            : "; it needs room for one more Pod and PVC"
+        return absence
     }
 
     package func checkSpaceToSalvage(_ member: String) async throws(OperatorError) {
@@ -55,52 +44,46 @@ extension PodRuntime {
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        guard let recovery = record.recovery, let survivor = recovery.source?.survivor else {
-            throw OperatorError(.state, "no surviving member was selected", at: location)
-        }
-        await awaitAgent(of: member.name, in: record)
+        let target = SnapshotHolder.member(member.name)
         let digest: String
-        if let restore = recovery.restore {
+        if let restore = record.recovery?.restore {
             digest = try await copyFetchedSnapshot(of: restore, to: member.name, in: record)
         } else {
-            digest = try await copySnapshot(
-                snapshot.snapshot,
-                from: .member(survivor),
-                to: .member(member.name)
-            )
+            let source = record.recovery?.source.map { SnapshotHolder.member($0.survivor) } ?? .work
+            digest = try await copySnapshot(snapshot.snapshot, from: source, to: target)
+        }
+        var sent = record
+        // Older agents would decide otherwise for a restore that has not begun.
+        if record.recovery == nil, record.restoredAuth(of: member) == .disabled {
+            sent.accepted.spec.auth.enabled = false
         }
         let order = Order.seed(
             member: member,
             snapshot: snapshot,
             sha256: digest,
             token: token,
-            record: record,
+            record: sent,
             rootUsers: identity.withLock { $0.rootUsers }
         )
         try await send(order, to: member.name)
-        try await copySafetyBackup(of: record)
-    }
-
-    /// Waits up to a minute. If the agent stays away, the next order says why.
-    private func awaitAgent(of member: String, in record: ClusterRecord) async {
-        let deadline = context.clocks.monotonicNow() + .seconds(60)
-        while !Task.isCancelled, context.clocks.monotonicNow() < deadline {
-            await agents.inspect(member, in: record)
-            if isReachable(member) || !agents[member].absence.isTransient { return }
-            await context.sleep(.milliseconds(250))
-        }
     }
 
     package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
         for name in record.recovery?.retiring ?? [] {
-            await agents.inspect(name, in: record)
-            do throws(OperatorError) {
-                if isReachable(name) { try await send(.retire(record: record), to: name) }
-            } catch {
-                // Clients are waiting, and no Pod is ever created for a trashed PVC.
-                context.warn("cannot mark an old member's data as retired", error)
-            }
+            // The others' data stays in place until the safety backup is made from it.
+            if !record.replacedMemberNames.contains(name) { await retire(name, as: record) }
             _ = try await moveToTrash(name, in: record)
+        }
+    }
+
+    /// A failure is no reason to wait: no member is ever started on a trashed PVC.
+    func retire(_ member: String, as record: ClusterRecord) async {
+        await agents.inspect(member, in: record)
+        guard isReachable(member) else { return }
+        do throws(OperatorError) {
+            try await send(.retire(record: record), to: member)
+        } catch {
+            context.warn("cannot mark an old member's data as retired", error)
         }
     }
 
@@ -119,7 +102,7 @@ extension PodRuntime {
     package func clearSeed(_ member: String) async throws(OperatorError) -> Bool {
         let record = try currentRecord()
         // Nothing is written to a seed before this phase, and it has no Pod.
-        guard record.clusterBeingBuilt != nil else { return true }
+        guard record.clusterWithSeed != nil else { return true }
         await agents.inspect(member, in: record)
         let known = agents[member]
         if known.evidence.report != nil {
@@ -134,5 +117,17 @@ extension PodRuntime {
             "cannot reach \(member), the new cluster's first member: \(known.absence.message)",
             remedy: "fix that, or delete \(location(of: member)), which holds only a copy"
         )
+    }
+
+    /// A PVC whose agent has not confirmed that it is empty goes to the trash.
+    package func releaseSeed(_ member: String) async throws(OperatorError) -> Bool {
+        let record = try currentRecord()
+        await agents.inspect(member, in: record)
+        let isEmpty = isReachable(member)
+        if isEmpty, try await !clearSeed(member) { return false }
+        var state = objectState(of: record)
+        state.members[member] = try await readObjects(of: member, in: record)
+        try await applier.pursue(.releaseSeed(member, isEmpty: isEmpty), in: state).check()
+        return true
     }
 }

@@ -11,6 +11,8 @@ package enum ObjectGoal: Hashable, Sendable {
     case start(member: String)
     /// The planner's step that trashes a removed member's data.
     case trash(member: String)
+    /// The planner's step that gives up a reserved seed, whose data may have been deleted.
+    case releaseSeed(String, isEmpty: Bool)
     /// The planner's step that deletes expired trash.
     case purge(ClaimView)
     /// `deletionPolicy: Delete`, once the cluster and its Pods are gone.
@@ -19,7 +21,7 @@ package enum ObjectGoal: Hashable, Sendable {
     /// `DisruptionBudget` has admitted it.
     var isAdmittedStep: Bool {
         switch self {
-        case .start, .trash, .purge: true
+        case .start, .trash, .releaseSeed, .purge: true
         case .upkeep, .rebuild, .deleteData: false
         }
     }

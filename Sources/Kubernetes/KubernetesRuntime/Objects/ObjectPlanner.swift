@@ -13,6 +13,7 @@ package func planObjects(_ state: ObjectState, for goal: ObjectGoal) -> [ObjectA
     case .rebuild: return state.agentsForRebuild()
     case .start(let member): return state.podForStart(of: member)
     case .trash(let member): return state.trash(member)
+    case .releaseSeed(let seed, let isEmpty): return state.releaseSeed(seed, isEmpty: isEmpty)
     case .purge(let claim):
         let why = "its data is on every member and in a backup"
         return [ObjectAction(.deleteClaim(claim), for: claim.name, because: why)]
@@ -34,20 +35,56 @@ private struct Tenant {
     let record: ClusterRecord
     /// It has no data that counts, so its PVC may be created or replaced.
     let isNew: Bool
+    /// Why it is to have no Pod; nil if it needs one.
+    var vacancy: String?
+    /// Its PVC is trashed, and is read for a safety backup.
+    var isReplaced = false
 }
 
 extension ObjectState {
     fileprivate func upkeep() -> [ObjectAction] {
-        var tenants = record.members.map { member in
-            Tenant(member: member, record: record, isNew: !member.launched && !member.hasLog)
-        }
-        if let successor {
-            tenants.append(Tenant(member: successor.members[0], record: successor, isNew: true))
-        }
-        let wanted = record.podNames.union(tenants.map { $0.member.name })
+        let wanted = record.podNames
         let leftovers = members.keys.filter { !wanted.contains($0) }.sorted()
         // Leftovers go first: they may hold the room that a member needs.
         return leftovers.flatMap(removeLeftover) + tenants.flatMap(maintain) + workUpkeep()
+    }
+
+    /// In the order in which they get room.
+    private var tenants: [Tenant] {
+        var tenants = record.members.map { member in
+            var tenant = Tenant(
+                member: member,
+                record: record,
+                isNew: !member.launched && !member.hasLog
+            )
+            if record.wantsNoPod(for: member.name) { tenant.vacancy = "the seed needs its room" }
+            return tenant
+        }
+        if let next = record.clusterWithSeed {
+            var seed = Tenant(member: next.members[0], record: next, isNew: true)
+            if record.recovery == nil, let waiting = record.members.first(where: awaitsRoom) {
+                seed.vacancy = "\(waiting.name) may need its room"
+            }
+            tenants.append(seed)
+        }
+        for old in record.replaced ?? [] {
+            var former = record
+            former.incarnation = old.incarnation
+            former.members = old.members
+            tenants += old.members.map {
+                Tenant(member: $0, record: former, isNew: false, isReplaced: true)
+            }
+        }
+        guard record.wantsNoPods else { return tenants }
+        for index in tenants.indices { tenants[index].vacancy = "the cluster is stopped" }
+        return tenants
+    }
+
+    private func awaitsRoom(_ member: ClusterRecord.Member) -> Bool {
+        guard let found = members[member.name], let claim = found.claim, !claim.isGoing,
+            !claim.isTrashed
+        else { return false }
+        return found.pod?.nodeName == nil
     }
 
     private func removeLeftover(_ name: String) -> [ObjectAction] {
@@ -66,7 +103,7 @@ extension ObjectState {
         let name = tenant.member.name
         guard let found = members[name] else { return [] }
         guard let pod = found.pod else {
-            return mayCreate && !tenant.record.wantsNoPods ? create(tenant, on: found.claim) : []
+            return mayCreate && tenant.vacancy == nil ? create(tenant, on: found.claim) : []
         }
         if pod.isTerminating { return [] }
         if !pod.isServingVoter, let why = reasonToDelete(pod, found, of: tenant) {
@@ -91,7 +128,7 @@ extension ObjectState {
                 let why = "it is unusable and holds no data"
                 return [ObjectAction(.deleteClaim(claim), for: name, because: why)]
             }
-            return claim.isLost || claim.isTrashed ? [] : [pod]
+            return claim.isLost || claim.isTrashed && !tenant.isReplaced ? [] : [pod]
         }
         // An empty volume must never take the place of a launched member's.
         guard tenant.isNew else { return [] }
@@ -108,8 +145,8 @@ extension ObjectState {
             // Otherwise the Pod is all that keeps the data.
             return tenant.isNew || !pod.container.hasStarted ? "its PVC is deleted or lost" : nil
         }
-        if tenant.record.wantsNoPods {
-            return found.isIdle || !pod.container.isRunning ? "the cluster is stopped" : nil
+        if let vacancy = tenant.vacancy {
+            return found.isIdle || tenant.isNew || !pod.container.isRunning ? vacancy : nil
         }
         if tenant.isNew, isMisconfigured(claim, of: pod.name) {
             return "spec.storage has changed before its PVC was bound"
@@ -135,8 +172,22 @@ extension ObjectState {
         var changes: [ObjectAction.Change] = []
         // The label comes first: it keeps upkeep from recreating the Pod.
         if let claim = members[name]?.claim { changes.append(.trashClaim(claim, at: now)) }
-        if let pod = members[name]?.pod, !pod.isTerminating { changes.append(.deletePod(pod)) }
+        let isKept = record.replacedMemberNames.contains(name)
+        if let pod = members[name]?.pod, !pod.isTerminating, !isKept {
+            changes.append(.deletePod(pod))
+        }
         return changes.map { ObjectAction($0, for: name, because: "\(name) is no longer a member") }
+    }
+
+    fileprivate func releaseSeed(_ name: String, isEmpty: Bool) -> [ObjectAction] {
+        guard record.reservedSeedName == name else { return [] }
+        var changes: [ObjectAction.Change] = []
+        if let pod = members[name]?.pod, !pod.isTerminating { changes.append(.deletePod(pod)) }
+        if let claim = members[name]?.claim, !claim.isTerminating {
+            let hasNoData = isEmpty || claim.isUnbound
+            changes.append(hasNoData ? .deleteClaim(claim) : .trashClaim(claim, at: now))
+        }
+        return changes.map { ObjectAction($0, for: name, because: "its restore was withdrawn") }
     }
 
     // MARK: - A lost record

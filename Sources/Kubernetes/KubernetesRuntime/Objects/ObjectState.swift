@@ -47,8 +47,6 @@ package struct ObjectState: Sendable {
     /// By name. A member whose objects could not be read is left out, and nothing is done to it.
     package var members: [String: Member] = [:]
     var defaults = PodDefaults()
-    /// The cluster that a recovery or restore is about to build, whose only member is the seed.
-    var successor: ClusterRecord?
     /// Nil if its objects could not be read.
     var work: Work?
     /// False while a new cluster lacks its Secret or Services.
@@ -66,6 +64,10 @@ extension ClusterRecord {
     /// A recovery needs its agents until it has been canceled.
     var wantsNoPods: Bool { recovery == nil && (desired != .up || accepted.spec.replicas == 0) }
 
+    func wantsNoPod(for member: String) -> Bool {
+        wantsNoPods || recovery?.room?.members.contains(member) == true
+    }
+
     /// These may be voters before the record says so.
     var promotableLearners: [Member] {
         members.filter { !$0.isVoter && $0.hasLog && $0.departure == nil }
@@ -79,24 +81,20 @@ extension ClusterRecord {
         return successor(from: source)
     }
 
-    /// The same before a survivor is chosen, which is enough to create the seed's Pod and PVC.
-    var likelySuccessor: ClusterRecord? {
-        guard let voter = voters.first(where: { $0.launch != nil }) else { return nil }
-        let guess = Recovery.Source(
-            survivor: voter.name,
-            lastTerm: 0,
-            lastIndex: 0,
-            undecided: 0,
-            token: token
-        )
-        return successor(from: recovery?.source ?? guess)
+    /// The cluster whose seed needs a Pod and PVC. For a reserved seed, a guess is enough.
+    var clusterWithSeed: ClusterRecord? {
+        if let built = clusterBeingBuilt { return built }
+        guard reservedSeed != nil, let voter = voters.first(where: { $0.launch != nil }) else {
+            return nil
+        }
+        return successor(like: voter.name, token: token)
     }
 
-    /// The members, and those that a recovery builds or retires.
+    /// The members, and those that a recovery builds, retires or has yet to save.
     var podNames: Set<String> {
-        var names = Set(members.map(\.name))
+        var names = Set(members.map(\.name) + replacedMemberNames)
         names.formUnion(recovery?.retiring ?? [])
-        if let seed = clusterBeingBuilt?.members.first { names.insert(seed.name) }
+        if let seed = clusterWithSeed?.members.first { names.insert(seed.name) }
         return names
     }
 }

@@ -139,6 +139,7 @@ extension ClusterRecord {
 
     var wantsWorkPod: Bool {
         if accepted.spec.backup.store.isThere || recovery?.restore != nil { return true }
+        if replaced != nil { return true }
         guard let restore = accepted.spec.restore else { return false }
         return !hasRestored(restore.id)
     }

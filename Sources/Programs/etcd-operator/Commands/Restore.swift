@@ -17,10 +17,10 @@ struct Restore: AsyncParsableCommand {
             Sets spec.restore in the cluster's spec file and returns; the operator performs the \
             restore. If no operator is running, the restore begins when one starts.
 
-            The operator fetches the backup while the cluster keeps serving. It then stops all \
-            members, saves their current data, and starts the cluster from the backup with a new \
-            cluster ID. The revision is raised above any that clients have seen. --undo restores \
-            the saved data.
+            The operator builds a member from the backup while the cluster keeps serving. It then \
+            stops the old members, starts the new one with a new cluster ID, and saves the old \
+            data. The revision is raised above any that clients have seen. --undo restores the \
+            saved data.
 
             Embedded members get data that has authentication enabled only if spec.auth says what \
             to do with it.

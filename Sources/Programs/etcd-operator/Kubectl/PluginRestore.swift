@@ -9,8 +9,8 @@ struct PluginRestore: ParsableCommand {
         abstract: "Restore a cluster from a backup or to a point in time.",
         discussion: """
             Checks the backup in the cluster's work Pod, sets spec.restore with a new ID, and \
-            returns. The operator fetches the backup, stops all members, saves their current data, \
-            and starts the cluster from the backup. Wait for it with `rollout status`.
+            returns. The operator builds a member from the backup, switches the cluster to it, \
+            and saves the old data. Wait for it with `rollout status`.
             """
     )
 

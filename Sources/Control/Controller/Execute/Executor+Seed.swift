@@ -1,0 +1,179 @@
+import ClusterAPI
+import Planning
+
+/// The steps that build the first member of a new cluster.
+extension Executor {
+    /// The revisions that the old cluster may use between the build and the switch.
+    private static let revisionHeadroom: Int64 = 100_000_000
+
+    /// Runs beside reconciles, and changes nothing but the reserved seed's data.
+    func prepareSeed(
+        from restore: PreparedRestore,
+        like model: String,
+        _ record: ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        guard let name = record.reservedSeedName else { return .unchanged }
+        let last = preparedSeed.build
+        do throws(OperatorError) {
+            let contents = try await buildAhead(from: restore, like: model, record, seen)
+            let build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
+            preparedSeed.record(build, contents: contents)
+            return .changed(from: restore.source, to: "\(name), at revision \(contents.revision)")
+        } catch {
+            var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
+            build.failure = error.description
+            build.failures = 1
+            if let last, last.restore == restore { build.failures += last.failures }
+            preparedSeed.record(build, contents: nil)
+            throw error
+        }
+    }
+
+    private func buildAhead(
+        from restore: PreparedRestore,
+        like model: String,
+        _ record: ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> PreparedSeed.Contents {
+        let token = record.successorToken(nonce: newUID())
+        guard let seed = record.successor(like: model, token: token)?.members.first else {
+            throw OperatorError(.state, "\(model) has no configuration", at: volumes.location)
+        }
+        guard try await clearSeed(seed.name) else {
+            let what = "a process from the previous attempt has not exited yet"
+            throw OperatorError(.process, what, at: volumes.location(of: seed.name))
+        }
+        let probed = seen.members.compactMap(\.probe.revision).max() ?? 0
+        let reached = max(probed, await highestReportedRevision())
+        let snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
+        let recipe = try await recipe(of: seed, from: restore, token: token, record)
+        try await volumes.seed(seed, from: snapshot, token: token, in: record)
+        let revision = snapshot.revision + snapshot.bump
+        return PreparedSeed.Contents(recipe: recipe, model: model, revision: revision)
+    }
+
+    /// Saves the passwords that the seed's data gets.
+    private func recipe(
+        of seed: ClusterRecord.Member,
+        from restore: PreparedRestore?,
+        token: String,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) -> PreparedSeed.Recipe {
+        var accounts: [Account] = []
+        if record.accepted.spec.auth.enabled == true {
+            guard let passwords else { throw OperatorError.authUnsupported }
+            accounts = try await passwords.save(for: record.accepted.spec.auth)
+        }
+        return PreparedSeed.Recipe(
+            restore: restore,
+            name: seed.name,
+            peerURL: seed.peerURL,
+            token: token,
+            isEmbedded: seed.launch?.isEmbedded,
+            auth: record.restoredAuth(of: seed),
+            accounts: accounts
+        )
+    }
+
+    func releaseSeed(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+        guard let name = record.reservedSeedName else { return .unchanged }
+        preparedSeed.forget()
+        guard try await volumes.releaseSeed(name) else {
+            return .notYet("a process that was building \(name) has not exited yet")
+        }
+        try await changeMembers(&record) { $0.reservedSeed = nil }
+        return .done
+    }
+
+    func makeRoom(of names: [String], _ record: inout ClusterRecord) async throws(OperatorError) {
+        try await volumes.evacuate(names, in: record)
+        let room = Recovery.Room(members: names, at: clocks.wallNow())
+        try await changeMembers(&record) { $0.recovery?.room = room }
+    }
+
+    func buildSeed(
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        let reported = await highestReportedRevision()
+        guard let recovery = record.recovery, let source = recovery.source,
+            let snapshot = recovery.seedSnapshot(reportedRevision: reported),
+            var next = record.successor(from: source)
+        else {
+            let what = "the recovery has no snapshot to start from"
+            throw OperatorError(.state, what, at: volumes.location)
+        }
+        let seed = next.members[0]
+        let wanted = try await recipe(of: seed, from: recovery.restore, token: source.token, record)
+        var revision = snapshot.revision + snapshot.bump
+        if let prepared = preparedSeed.contents, prepared.recipe == wanted,
+            prepared.revision >= revision, await volumes.state(of: seed.name, in: record) == .intact
+        {
+            revision = prepared.revision
+        } else {
+            guard try await clearSeed(seed.name) else {
+                return .notYet("a process from the previous attempt has not exited yet")
+            }
+            try await build(seed, from: snapshot, token: source.token, &record)
+        }
+        // Only until the new cluster is recorded can the restore be canceled (safety rule 8).
+        if recovery.room?.members.contains(source.survivor) != true {
+            try await volumes.evacuate([source.survivor], in: record)
+        }
+        // An unreadable status only lowers what is known to be lost.
+        let status = try? await records.status()
+        let now = clocks.wallNow()
+        if let loss = record.lossOfRecovery(status: status, backups: seen.backups, at: now) {
+            next.lastDataLoss = loss
+        }
+        let before = record.clusterID
+        try await changeMembers(&record) { $0 = next }
+        preparedSeed.forget()
+        await runtime.reserve(record)
+        let caveats =
+            "; log entries not known to be committed were kept (\(source.undecided)); "
+            + "entries held only by the lost members are gone"
+        let after =
+            "cluster \(next.clusterID) with member \(seed.name), starting at revision \(revision)"
+        return .changed(
+            from: "cluster \(before)",
+            to: recovery.restore == nil ? after + caveats : after
+        )
+    }
+
+    /// Counts the failures after which an automatic restore falls back to the survivor.
+    private func build(
+        _ seed: ClusterRecord.Member,
+        from snapshot: Recovery.Salvaged,
+        token: String,
+        _ record: inout ClusterRecord
+    ) async throws(OperatorError) {
+        do throws(OperatorError) {
+            try await volumes.seed(seed, from: snapshot, token: token, in: record)
+        } catch {
+            let isDamage = error.code == .damaged
+            if record.recovery?.canFallBackToSurvivor == true, isDamage || error.code == .process,
+                !Task.isCancelled
+            {
+                let failure = Recovery.Failure(message: error.what, isDamage: isDamage)
+                try await changeMembers(&record) { $0.countFailedBuild(failure) }
+            }
+            throw error
+        }
+    }
+
+    /// Deletes the data of a seed whose name the next member would get. False while a process uses
+    /// it. A reserved seed may be out of reach, which must not keep the old members from returning.
+    func clearUnreservedSeed(_ record: ClusterRecord) async throws(OperatorError) -> Bool {
+        guard record.reservedSeed == nil, let source = record.recovery?.source,
+            let seed = record.seed(of: source)?.member, record.member(seed.name) == nil
+        else { return true }
+        return try await clearSeed(seed.name)
+    }
+
+    private func clearSeed(_ name: String) async throws(OperatorError) -> Bool {
+        preparedSeed.forget()
+        return try await volumes.clearSeed(name)
+    }
+}

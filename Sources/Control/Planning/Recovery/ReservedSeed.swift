@@ -1,0 +1,62 @@
+package import ClusterAPI
+
+/// The name that is set aside for a restored cluster's first member, so that its data can be built
+/// while the old members serve. No other member ever gets it.
+package struct ReservedSeed: Hashable, Sendable, Codable {
+    package var ordinal: Int
+    package var at: Timestamp
+    /// The ID of the restore that has stopped the members to make room for it. Each tries once.
+    package var stoppedFor: String?
+}
+
+/// The last attempt to build the reserved seed. A new operator builds it again.
+package struct SeedBuild: Hashable, Sendable {
+    package var seed: String
+    package var restore: PreparedRestore
+    /// When it ended, on the monotonic clock.
+    package var at: Duration
+    /// Nil if it succeeded.
+    package var failure: String?
+    /// The number of failures in a row.
+    package var failures = 0
+
+    package init(seed: String, restore: PreparedRestore, at: Duration) {
+        self.seed = seed
+        self.restore = restore
+        self.at = at
+    }
+}
+
+extension ClusterRecord {
+    package var reservedSeedName: String? { reservedSeed.map { "\(name)-\($0.ordinal)" } }
+
+    package mutating func reserveSeed(at now: Timestamp) {
+        guard reservedSeed == nil else { return }
+        reservedSeed = ReservedSeed(ordinal: nextOrdinal, at: now)
+        nextOrdinal += 1
+    }
+
+    /// - Parameter nonce: Makes it unique.
+    package func successorToken(nonce: String) -> String {
+        "\(name)-\(uid)-\(incarnation + 1)-\(nonce)"
+    }
+
+    /// The record of the new cluster before a survivor is chosen.
+    ///
+    /// - Parameter model: The member whose configuration the seed takes.
+    package func successor(like model: String, token: String) -> ClusterRecord? {
+        successor(
+            from: .init(survivor: model, lastTerm: 0, lastIndex: 0, undecided: 0, token: token)
+        )
+    }
+}
+
+extension Observation {
+    /// The attempt to build the reserved seed from this snapshot; nil if none has ended.
+    func seedBuild(from restore: PreparedRestore) -> SeedBuild? {
+        guard case .read(let record) = record, let seedBuild, seedBuild.restore == restore,
+            seedBuild.seed == record.reservedSeedName
+        else { return nil }
+        return seedBuild
+    }
+}

@@ -1,0 +1,109 @@
+import ClusterAPI
+
+/// Builds a restored cluster's first member while the old members serve, so that clients wait only
+/// for the switch, however large the data is.
+extension ClusterView {
+    static let seedProgress = "building the first member of the restored cluster"
+    /// How long a lack of room may be due to Pods that are still terminating.
+    private static let roomDelay = Duration.seconds(15)
+    /// How long the old members stay stopped for a seed that does not run.
+    private static let seedTimeout = Duration.seconds(90)
+
+    /// The seed's Pod can start meanwhile, now that it cannot take the work Pod's room.
+    func reserveSeedDuringFetch(for wanted: ClusterSpec.Restore) -> [Proposal] {
+        guard record.reservedSeed == nil, record.isOnKubernetes, seen.fetching != nil,
+            RestoreOrigin(id: wanted.id) == .requested, isMeantToRun, voters.hasQuorum
+        else { return [] }
+        return [.act(.reserveSeed, because: "restore \(wanted.id) is being fetched", .running)]
+    }
+
+    /// Nil once the restore can begin.
+    func prepareSeed(from prepared: PreparedRestore, _ findings: inout Findings) -> [Proposal]? {
+        let running = members.filter { $0.isRunning && $0.record.launch != nil }
+        let model = running.first { $0.record.isVoter && $0.health == .healthy } ?? running.first
+        // Otherwise there is no service to keep up.
+        guard RestoreOrigin(id: prepared.id) == .requested, isMeantToRun, !hasLostQuorum, let model
+        else { return nil }
+        let why = "spec.restore (id \(prepared.id)) requests \(prepared.source)"
+        let phase: Plan.Phase = voters.hasQuorum ? .running : .recovering
+        if let reserved = record.reservedSeed, let absence = seen.seedAbsence {
+            return awaitSeed(reserved, absence, for: prepared.id, &findings)
+        }
+        let build = seen.seedBuild(from: prepared)
+        if let build, let failure = build.failure, seen.runningStep?.preparesSeed != true {
+            findings.note(.unmet, .restoreFailed, "cannot start restore \(prepared.id): \(failure)")
+            let backoff = Duration.seconds(min(300, 10 << min(build.failures - 1, 5)))
+            if elapsed(since: build.at) < backoff { return [] }
+        } else {
+            findings.note(.underway, .restorePreparing, Self.seedProgress)
+        }
+        if record.reservedSeed == nil { return [.act(.reserveSeed, because: why, phase)] }
+        guard let build, build.failure == nil else {
+            if seen.runningStep != nil { return [] }
+            return [.act(.prepareSeed(prepared, like: model.name), because: why, phase)]
+        }
+        // The build may have slowed the probes. Without a quorum, the switch takes much longer.
+        if voters.hasQuorum || elapsed(since: build.at) >= .seconds(5) { return nil }
+        findings.waitIfIdle(.wait(for: "a quorum", because: why, recheckAfter: .milliseconds(300)))
+        return []
+    }
+
+    /// Nil if the restore is to stop the members first, and give the seed their room.
+    private func awaitSeed(
+        _ reserved: ReservedSeed,
+        _ found: Absence,
+        for restore: String,
+        _ findings: inout Findings
+    ) -> [Proposal]? {
+        var absence = found
+        if reserved.stoppedFor == restore {
+            absence.message += "; it did not run with the members stopped either, so they are back"
+        } else if absence.cause == .noRoom {
+            let waited = seen.now.wall.since(reserved.at)
+            if record.replaced == nil, waited >= Self.roomDelay || waited < .zero { return nil }
+            absence.isTransient = true
+        }
+        noteDelay(of: restore, by: absence, &findings)
+        return []
+    }
+
+    /// Deletes a seed whose restore was withdrawn.
+    func releaseSeed() -> [Proposal] {
+        guard record.reservedSeed != nil, wantedRestore == nil,
+            seen.seedAbsence?.isTransient != true
+        else { return [] }
+        return [.act(.releaseSeed, because: "its restore was removed from spec.restore", .running)]
+    }
+
+    // MARK: - With the members stopped
+
+    /// Takes the room for a seed's Pod from the stopped members, or waits for that Pod.
+    func placeSeed(_ absence: Absence, in recovery: Recovery) -> Proposal {
+        // The survivor's Pod stays for as long as the new cluster may be built from its snapshot.
+        let needsSurvivor = recovery.restore == nil || recovery.canFallBackToSurvivor
+        let spare = members.map(\.name).filter { !needsSurvivor || $0 != recovery.source?.survivor }
+        if absence.cause == .noRoom, recovery.room == nil, recovery.deferred == nil, !spare.isEmpty
+        {
+            return .act(.makeRoom(members: spare), because: absence.message)
+        }
+        let delay: Duration = absence.isTransient ? .milliseconds(300) : .seconds(1)
+        return .wait(for: "the first member's Pod", because: absence.message, recheckAfter: delay)
+    }
+
+    /// Why a restore gives the old cluster back; nil while its seed runs or may yet run.
+    func seedFailure(in recovery: Recovery) -> String? {
+        guard recovery.phase == .building, record.reservedSeed != nil, !hasLostQuorum,
+            let restore = recovery.restore, RestoreOrigin(id: restore.id) == .requested,
+            let absence = seen.seedAbsence, !absence.isTransient
+        else { return nil }
+        let since = recovery.room?.at ?? recovery.salvaged?.at ?? recovery.at
+        guard seen.now.wall.since(since) >= Self.seedTimeout else { return nil }
+        return "restore \(restore.id) has waited \(Self.seedTimeout.text) for \(absence.message)"
+    }
+}
+
+extension Step {
+    package var preparesSeed: Bool {
+        if case .prepareSeed = self { true } else { false }
+    }
+}

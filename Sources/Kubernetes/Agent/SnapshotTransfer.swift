@@ -1,0 +1,166 @@
+import AgentProtocol
+import AgentServer
+import Controller
+import Cryptography
+import DiskIO
+import HTTPClient
+import PlainText
+import StateFiles
+import Synchronization
+
+/// Executes an agent's `TransferOrder`s. Its methods block.
+final class SnapshotTransfer: Sendable {
+    /// The agent's own, as PEM.
+    struct Certificates: Sendable {
+        let authority: String
+        let certificate: String
+        let key: String
+    }
+
+    private let disk: any Disk
+    private let certificates = Mutex<Certificates?>(nil)
+    private let server = Mutex<MutualTLSServer?>(nil)
+
+    init(disk: any Disk) {
+        self.disk = disk
+    }
+
+    func use(_ loaded: Certificates) { certificates.withLock { $0 = loaded } }
+
+    /// - Parameters:
+    ///   - target: Where a download is stored.
+    ///   - locate: The path of a snapshot that may be read. Throws for any other name.
+    func execute(
+        _ order: TransferOrder,
+        target: String,
+        locate: (String) throws(OperatorError) -> String
+    ) throws(OperatorError) -> OrderResult {
+        guard let own = certificates.withLock({ $0 }) else {
+            throw OperatorError(.refused, "the agent has no certificates for a transfer")
+        }
+        var result = OrderResult()
+        switch order {
+        case .offer(let name, let authority):
+            result.size = try offer(locate(name), to: authority, as: own)
+        case .download(let source): result.sha256 = try download(source, to: target, as: own)
+        case .withdraw: withdraw()
+        }
+        return result
+    }
+
+    private func withdraw() {
+        server.withLock { running in
+            running?.stop()
+            running = nil
+        }
+    }
+
+    // MARK: - Sending
+
+    private func offer(
+        _ path: String,
+        to authority: String,
+        as own: Certificates
+    ) throws(OperatorError) -> Int64 {
+        withdraw()
+        let size: Int64 = try onDisk { () throws(DiskError) in
+            let file = try disk.open(path, .read)
+            defer { file.close() }
+            return try file.size()
+        }
+        do throws(ListenError) {
+            let started = try MutualTLSServer(
+                port: TransferOrder.port,
+                authority: authority,
+                certificate: own.certificate,
+                key: own.key
+            ) { [disk] request, _ in
+                let response = Mutex<(status: Int, body: [UInt8])>((500, []))
+                await OwnThread.run {
+                    let chunk = Self.chunk(request, of: path, on: disk)
+                    response.withLock { $0 = chunk }
+                }
+                return response.withLock { $0 }
+            }
+            server.withLock { $0 = started }
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+        return size
+    }
+
+    private static func chunk(
+        _ request: String,
+        of path: String,
+        on disk: any Disk
+    ) -> (status: Int, body: [UInt8]) {
+        guard request.hasPrefix(TransferOrder.chunkPath),
+            let offset = Int64(request.dropFirst(TransferOrder.chunkPath.count)), offset >= 0
+        else { return (404, Array("no such chunk".utf8)) }
+        do throws(DiskError) {
+            let file = try disk.open(path, .read)
+            defer { file.close() }
+            return (200, try file.read(at: offset, count: SnapshotChunk.maxSize))
+        } catch {
+            return (500, Array(error.description.utf8))
+        }
+    }
+
+    // MARK: - Receiving
+
+    /// Returns the SHA-256. Nothing is synced: the order that uses the file checks it.
+    private func download(
+        _ source: TransferOrder.Source,
+        to path: String,
+        as own: Certificates
+    ) throws(OperatorError) -> String {
+        var configuration = HTTPConnection.Configuration()
+        configuration.trustedCertificatesPEM = own.authority
+        configuration.clientIdentity = .init(certificate: source.certificate, key: source.key.text)
+        configuration.connectTo = source.podIP
+        configuration.connectTimeout = .seconds(2)
+        configuration.usesProxy = false
+        let connection = HTTPConnection(configuration)
+        let file = try onDisk { () throws(DiskError) -> any DiskFile in
+            try disk.createDirectory(path.parent)
+            try disk.removeAll(path)
+            return try disk.open(path, .create)
+        }
+        defer { file.close() }
+        var hasher = SHA256()
+        var offset: Int64 = 0
+        while offset < source.size {
+            let bytes = try chunk(at: offset, from: source, through: connection)
+            try onDisk { [offset] () throws(DiskError) in try file.write(bytes, at: offset) }
+            hasher.update(data: bytes)
+            offset += Int64(bytes.count)
+        }
+        return hexadecimal(hasher.finalize())
+    }
+
+    private func chunk(
+        at offset: Int64,
+        from source: TransferOrder.Source,
+        through connection: HTTPConnection
+    ) throws(OperatorError) -> [UInt8] {
+        let origin = "https://\(source.hostName):\(TransferOrder.port)"
+        let url = "\(origin)\(TransferOrder.chunkPath)\(offset)"
+        let what = "cannot download the snapshot from \(source.hostName)"
+        let response: HTTPResponse
+        do throws(HTTPError) {
+            response = try connection.send(HTTPRequest(.post, url, body: HTTPBody([])))
+        } catch {
+            throw OperatorError(.state, "\(what): \(error)")
+        }
+        guard response.status == 200 else {
+            throw OperatorError(
+                .state,
+                "\(what): \(String(decoding: response.body, as: UTF8.self))"
+            )
+        }
+        guard !response.body.isEmpty else {
+            throw OperatorError(.state, "\(what): it ends after \(offset) of \(source.size) bytes")
+        }
+        return response.body
+    }
+}

@@ -1,0 +1,118 @@
+import AgentProtocol
+import ClusterAPI
+import Controller
+import Credentials
+import PKI
+import Planning
+
+/// Copies a snapshot from one Pod's volume to another's.
+extension PodRuntime {
+    /// Where a snapshot is read or written.
+    enum SnapshotHolder {
+        case member(String)
+        case work
+    }
+
+    /// Returns the snapshot's SHA-256.
+    func copySnapshot(
+        _ path: String,
+        from source: SnapshotHolder,
+        to target: SnapshotHolder
+    ) async throws(OperatorError) -> String {
+        do throws(OperatorError) {
+            return try await transfer(path, from: source, to: target)
+        } catch {
+            // An agent may be too old for it, or a NetworkPolicy may keep the Pods apart.
+            context.warn("relaying a snapshot through the operator, which is slower", error)
+            return try await relay(path, from: source, to: target)
+        }
+    }
+
+    private func transfer(
+        _ path: String,
+        from source: SnapshotHolder,
+        to target: SnapshotHolder
+    ) async throws(OperatorError) -> String {
+        let authority: CertificateAuthority
+        let receiver: IssuedCertificate
+        do throws(PKIError) {
+            authority = try CertificateAuthority.create(name: "\(context.name.name)-transfer")
+            receiver = try authority.issue(name: "receiver", usage: .client)
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+        let offer = try await send(.offer(path: path, authority: authority.certificate), to: source)
+        let pod = try await pod(of: source)
+        let location = try TransferOrder.Source(
+            podIP: pod.address,
+            hostName: "\(pod.name).\(context.name.peerDomain)",
+            size: offer.required(\.size),
+            certificate: receiver.certificate,
+            key: SecretText(receiver.key)
+        )
+        let result: Result<OrderResult, OperatorError>
+        do throws(OperatorError) {
+            result = .success(try await send(.download(from: location), to: target))
+        } catch {
+            result = .failure(error)
+        }
+        do throws(OperatorError) {
+            _ = try await send(.withdraw, to: source)
+        } catch {
+            context.warn("cannot withdraw the offer of a snapshot", error)
+        }
+        return try result.get().required(\.sha256)
+    }
+
+    private func pod(
+        of holder: SnapshotHolder
+    ) async throws(OperatorError) -> (name: String, address: String) {
+        let record = try currentRecord()
+        let name =
+            switch holder {
+            case .member(let name): name
+            case .work: record.workPodName
+            }
+        guard let address = try await reader.pod(name, of: record)?.address else {
+            throw OperatorError(.control, "Pod \(name) has no address")
+        }
+        return (name, address)
+    }
+
+    private func send(
+        _ order: TransferOrder,
+        to holder: SnapshotHolder
+    ) async throws(OperatorError) -> OrderResult {
+        switch holder {
+        case .member(let name): try await send(.transfer(order: order), to: name)
+        case .work: try await work.send(.transfer(order: order))
+        }
+    }
+
+    private func relay(
+        _ path: String,
+        from source: SnapshotHolder,
+        to target: SnapshotHolder
+    ) async throws(OperatorError) -> String {
+        var offset: Int64 = 0
+        while true {
+            let result: OrderResult
+            switch source {
+            case .member(let name):
+                result = try await send(.readSnapshot(path: path, offset: offset), to: name)
+            case .work: result = try await work.send(.readSnapshot(path: path, offset: offset))
+            }
+            let chunk = try result.required(\.chunk)
+            switch target {
+            case .member(let name):
+                try await send(.writeSnapshot(chunk: chunk, offset: offset), to: name)
+            case .work: try await work.send(.writeSnapshot(chunk: chunk, offset: offset))
+            }
+            if let digest = result.sha256 { return digest }
+            guard chunk.count > 0 else {
+                throw OperatorError(.control, "the snapshot \(path) ends without a checksum")
+            }
+            offset += Int64(chunk.count)
+        }
+    }
+}

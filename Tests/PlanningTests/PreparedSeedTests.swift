@@ -1,0 +1,155 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// A restore builds its first member before it stops the old ones.
+@Suite struct PreparedSeedTests {
+    private static let wanted: ClusterSpec.Restore = {
+        var restore = ClusterSpec.Restore()
+        (restore.id, restore.backup) = ("back", "latest")
+        return restore
+    }()
+
+    private static let prepared: PreparedRestore = {
+        var prepared = PreparedRestore(wanted, tried: Orders.now.wall)
+        prepared.snapshot = "restore/snapshot-1.db"
+        return prepared
+    }()
+
+    private let build = Step.prepareSeed(prepared, like: "orders-0")
+    private let begin = Step.beginRestore(prepared)
+    private let noRoom = Absence("orders-3: exceeded quota", isTransient: false, cause: .noRoom)
+
+    private func fetched(_ base: Observation = Orders.healthy().verified) -> Observation {
+        var seen = base.with { record in
+            let launch = LaunchRecord(program: "etcd-member", sha256: "0", arguments: [])
+            for index in record.members.indices { record.members[index].launch = launch }
+        }
+        seen.spec.restore = Self.wanted
+        seen.prepared = Self.prepared
+        return seen
+    }
+
+    private func reserved() -> Observation {
+        fetched().with { $0.reserveSeed(at: Orders.now.wall) }
+    }
+
+    private func later(_ seconds: Int64, _ base: Observation) -> Observation {
+        var seen = base
+        seen.now.wall = seen.now.wall.advanced(by: .seconds(seconds))
+        seen.now.monotonic += .seconds(seconds)
+        return seen
+    }
+
+    private func report(_ seen: Observation) -> ClusterStatus {
+        status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+    }
+
+    /// The members are stopped, the survivor `orders-1` is salvaged, and the seed has no room.
+    private func building(isRestore: Bool = true) -> Observation {
+        let stopped = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        var seen = isRestore ? fetched(stopped) : stopped.lost(0).lost(2)
+        seen.seedAbsence = noRoom
+        return seen.with { record in
+            if isRestore { record.reserveSeed(at: Orders.now.wall) }
+            record.recovery = Recovery(why: "restoring", at: Orders.now.wall)
+            if isRestore { record.recovery?.restore = Self.prepared }
+            let end = WALEnd(term: 2, index: 9, commit: 9)
+            record.chooseSurvivor("orders-1", walEnd: end, nonce: "n")
+            let snapshot = Recovery.Salvaged(snapshot: "s", hasHash: true, revision: 5, bump: 0)
+            record.finishSalvage(snapshot, reportedRevision: 5, at: Orders.now.wall)
+        }
+    }
+
+    @Test func `no member stops before the seed is built from this snapshot`() {
+        #expect(plan(fetched()).steps == [.reserveSeed])
+        var seen = reserved()
+        #expect(plan(seen).steps == [build])
+        seen.runningStep = build
+        #expect(plan(seen).steps.isEmpty)
+        #expect(report(seen).restore?.message.contains("building the first member") == true)
+        seen.runningStep = nil
+        seen.seedBuild = SeedBuild(seed: "orders-3", restore: Self.prepared, at: .zero)
+        #expect(plan(seen).steps == [begin])
+        seen.seedBuild?.restore.snapshot = "restore/snapshot-0.db"
+        #expect(plan(seen).steps == [build])
+    }
+
+    @Test func `a stopped cluster is restored at once`() {
+        let seen = fetched(Orders.cluster(Orders.record(.bootstrapped), running: false))
+        #expect(plan(seen).steps == [begin])
+    }
+
+    @Test func `members are restarted while the seed is built`() {
+        var seen = reserved().ended(2)
+        seen.runningStep = build
+        #expect(plan(seen).steps == [.start(member: "orders-2", as: .existing)])
+    }
+
+    @Test func `a failed build is reported, and tried again later`() {
+        var seen = reserved()
+        seen.seedBuild = SeedBuild(seed: "orders-3", restore: Self.prepared, at: seen.now.monotonic)
+        seen.seedBuild?.failure = "no space left on device"
+        seen.seedBuild?.failures = 1
+        #expect(plan(seen).steps.isEmpty)
+        #expect(report(seen).restore?.phase == .failed)
+        #expect(report(seen).condition(.stalled)?.message.contains("no space left") == true)
+        #expect(plan(later(10, seen)).steps == [build])
+    }
+
+    @Test func `no other member gets the seed's name, and a withdrawn restore gives it up`() {
+        var seen = reserved()
+        var record = seen.known
+        record.allocateMember(in: .init(address: "127.0.0.1", block: record.block, number: 5))
+        #expect(record.members.last?.name == "orders-4")
+        let next = record.successor(like: "orders-0", token: "t")
+        #expect(next?.members.map(\.name) == ["orders-3"])
+        #expect(next?.nextOrdinal == 5 && next?.reservedSeed == nil)
+        seen.spec.restore = nil
+        #expect(plan(seen).steps == [.releaseSeed])
+        seen.runningStep = build
+        #expect(plan(seen).steps.isEmpty)
+    }
+
+    @Test(arguments: [true, false])
+    func `the members serve while the seed's Pod does not run`(isTransient: Bool) {
+        var seen = later(600, reserved())
+        seen.seedAbsence = Absence("orders-3: no storage class", isTransient: isTransient)
+        #expect(plan(seen).steps.isEmpty)
+        let report = report(seen)
+        #expect(report.condition(.ready)?.message.contains("no storage class") == true)
+        #expect(report.condition(.stalled)?.status == (isTransient ? .false : .true))
+        #expect(report.condition(.reconciling)?.status == (isTransient ? .true : .false))
+    }
+
+    @Test func `without room, each restore stops the members once`() {
+        var seen = reserved()
+        seen.seedAbsence = noRoom
+        #expect(plan(seen).steps.isEmpty)
+        seen = later(15, seen)
+        #expect(plan(seen).steps == [begin])
+        #expect(DeferredSalvage(for: Self.prepared, seen) == nil)
+        seen = seen.with { $0.reservedSeed?.stoppedFor = "back" }
+        #expect(plan(seen).steps.isEmpty)
+        #expect(report(seen).condition(.stalled)?.reason == "RestoreFailed")
+    }
+
+    @Test func `a restore takes the old members' room, or gives the cluster back`() {
+        let all = ["orders-0", "orders-1", "orders-2"]
+        #expect(plan(building()).steps == [.makeRoom(members: all)])
+        var seen = building().with { $0.recovery?.room = .init(members: all, at: Orders.now.wall) }
+        #expect(plan(later(89, seen)).steps.isEmpty)
+        #expect(plan(later(90, seen)).steps == [.cancelRecovery])
+        seen.seedAbsence = nil
+        #expect(plan(later(90, seen)).steps == [.buildSeed])
+    }
+
+    @Test func `a recovery keeps its survivor's Pod, and never gives up`() {
+        let others = ["orders-0", "orders-2"]
+        var seen = building(isRestore: false)
+        #expect(plan(seen).steps == [.makeRoom(members: others)])
+        seen = seen.unreachable(0, for: .zero).unreachable(2, for: .zero)
+            .with { $0.recovery?.room = .init(members: others, at: Orders.now.wall) }
+        #expect(plan(later(600, seen)).steps.isEmpty)
+    }
+}
