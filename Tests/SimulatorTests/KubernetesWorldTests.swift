@@ -6,7 +6,8 @@ import Testing
 @Suite(.serialized) struct KubernetesWorldTests {
     private static let checkers = [
         "no two incarnations acknowledge writes", "no needed PVC is deleted",
-        "voluntary disruption keeps quorum", "no acknowledged write is lost", "convergence",
+        "voluntary disruption keeps quorum", "no acknowledged write is lost",
+        "a restore can be undone, and reuses no revision", "convergence",
     ]
 
     /// `KUBERNETES_SEEDS=n` runs so many.
@@ -36,6 +37,7 @@ import Testing
             ("emptyBudget", "voluntary disruption keeps quorum"),
             ("skipsEvictionHold", "voluntary disruption keeps quorum"),
             ("truncatesSnapshot", "no acknowledged write is lost"),
+            ("dropsSafetyBackup", "a restore can be undone, and reuses no revision"),
             ("missesSpecEdits", "convergence"),
         ] as [(String, String)]
     )

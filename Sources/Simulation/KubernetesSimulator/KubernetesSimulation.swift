@@ -116,6 +116,14 @@ package final class KubernetesSimulation {
         guard record.recovery == nil, record.rollout == nil else {
             return "a recovery or rollout is in progress"
         }
+        if let id = user.restore, !record.hasRestored(id) { return "\(id) has not run" }
+        guard record.reservedSeed == nil, record.replaced == nil else {
+            return "a restore has left a seed or old members behind"
+        }
+        let pods = world.store.all(.pods).map { $0.name }
+        if let extra = pods.first(where: { record.member($0) == nil }) {
+            return "Pod \(extra) is left over"
+        }
         guard replicas.count == user.replicas, record.members.count == user.replicas else {
             return "\(replicas.count) members run instead of \(user.replicas)"
         }

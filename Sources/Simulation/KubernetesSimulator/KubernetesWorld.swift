@@ -13,6 +13,7 @@ import StateFiles
 final class KubernetesWorld: @unchecked Sendable {  // because one thread drives the world
     static let cluster = ClusterName(namespace: "default", name: "db")
     static let recordName = "db-record"
+    static let workPodName = "db-work"
     static let logger = Logger(label: "world") { _ in SwiftLogNoOpLogHandler() }
 
     let stage: Stage
@@ -36,6 +37,10 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
 
     /// When each of the faults that last for a while ends.
     var faultEnds: [Fault: Int] = [:]
+    /// The most Pods that `Fault.podQuota` allows.
+    var podQuota = 0
+    /// What the user has asked to restore, by the restore's ID.
+    var snapshots: [String: SimulatedSnapshot] = [:]
     var wallOffset = Duration.zero
     /// Every version of the record's ConfigMap, oldest first.
     private(set) var recordHistory: [Object] = []

@@ -48,6 +48,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case truncatesSnapshot
     /// The operator keeps the first spec that it read.
     case missesSpecEdits
+    /// The work Pod confirms a safety backup without keeping it.
+    case dropsSafetyBackup
 
     /// The faults that expose the bug.
     fileprivate var faults: [Fault] {
@@ -58,6 +60,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .skipsEvictionHold: [.eviction, .settings]
         case .truncatesSnapshot: [.claimDeletion]
         case .missesSpecEdits: [.settings]
+        case .dropsSafetyBackup: [.restore]
         }
     }
 }

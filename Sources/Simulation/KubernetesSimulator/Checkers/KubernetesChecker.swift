@@ -10,14 +10,24 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let neededClaims = "no needed PVC is deleted"
     static let quorum = "voluntary disruption keeps quorum"
     static let durability = "no acknowledged write is lost"
+    static let restores = "a restore can be undone, and reuses no revision"
     static let convergence = "convergence"
-    static let allNames = [oneCluster, neededClaims, quorum, durability, convergence]
+    static let allNames = [oneCluster, neededClaims, quorum, durability, restores, convergence]
 
     unowned let world: KubernetesWorld
     /// The IDs of the voters that a voluntary disruption has taken out, and how.
     var disrupted: [UInt64: String] = [:]
     /// Until then, a disruption may rest on a readiness that a fault has outdated.
     var excusedUntil = 0
+
+    /// What the work Pod has kept, by the restore's ID.
+    var safetyBackups: [String: [String: String]] = [:]
+    /// The acknowledged keys that each restore has replaced, and the members that had them.
+    var replacedKeys: [String: (keys: [String], members: [String])] = [:]
+    /// The restores whose safety backup the operator has given up on, with a warning.
+    var skippedSafetyBackups: Set<String> = []
+    /// The highest revision that a write was acknowledged at.
+    var revision: Int64 = 0
 
     /// The IDs of the clusters that have run, oldest first.
     private var clusters: [UInt64] = []
@@ -55,6 +65,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
             report(Self.durability, "cluster \(cluster) acknowledged \(key), but lacks \(last)")
         }
         acknowledged.append(key)
+        revision = max(revision, leader.story.revision)
     }
 
     func seedBuilt(_ clusterID: UInt64) {
@@ -70,7 +81,8 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
         let kept = replica.story.store
         let missing: [String] = acknowledged.filter { kept[$0] == nil }
         let replaced: [String]? = predecessors[replica.clusterID]
-        for volume in world.volumes where volume.isSound && !missing.isEmpty {
+        let isRestore = restoreOpened(replica, replacing: missing, of: replaced ?? [])
+        for volume in world.volumes where volume.isSound && !missing.isEmpty && !isRestore {
             guard replaced?.contains(volume.member) ?? true, let log = volume.readLog(),
                 let key = missing.first(where: { log.story.store[$0] != nil })
             else { continue }
@@ -78,8 +90,8 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
         }
         acknowledged.removeAll { kept[$0] == nil }
         lostKeys += missing
-        hasLastRecoveryLostWrites = !missing.isEmpty
-        world.stage.count(.writeForgiven, by: missing.count)
+        hasLastRecoveryLostWrites = !missing.isEmpty && !isRestore
+        if !isRestore { world.stage.count(.writeForgiven, by: missing.count) }
     }
 
     /// Checks a cluster that has reached its spec.
@@ -89,6 +101,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
             else { continue }
             report(Self.durability, "\(key) is missing from \(replica.data)")
         }
+        checkSafetyBackups()
         if hasLastRecoveryLostWrites, status.lastDataLoss?.incarnation != status.incarnation {
             report(Self.durability, "the last recovery lost writes, and the status does not say so")
         }

@@ -64,6 +64,13 @@ final class FaultInjector {
         case .nodeFailure: return failNode(&generator)
         case .nodePartition: return partitionNodes(&generator)
         case .forceDeletion: return forceDeletePods(&generator)
+        case .podQuota:
+            world.podQuota = world.store.all(.pods).count
+            world.note(.fault, "a quota allows \(world.podQuota) Pods")
+            world.faultEnds[fault] = world.stage.now + seconds(30...200, &generator)
+        case .restore:
+            if user.restore != nil, generator.chance(0.25) { return user.withdrawRestore() }
+            return user.requestRestore()
         default: return false
         }
         return true

@@ -17,6 +17,8 @@ final class SimulatedUser {
     /// A flag, whose change restarts the members in their Pods.
     var snapshotCount = 10_000
     var podRevision = 0
+    /// The ID in `spec.restore`.
+    private(set) var restore: String?
     private var generation: Int64 = 0
     private var lostMembers: [String] = []
 
@@ -36,6 +38,10 @@ final class SimulatedUser {
         spec["healing", "replaceAfter"] = .string("\(options.replaceAfter)s")
         spec["healing", "learnerTimeout"] = "120s"
         spec["healing", "quorumLoss", "after"] = .string("\(options.quorumLossAfter)s")
+        if let restore {
+            spec["restore", "id"] = .string(restore)
+            spec["restore", "from", "url"] = .string("https://backups.example/\(restore).db")
+        }
         generation += 1
         var object = world.resource
         object["metadata", "name"] = .string(KubernetesWorld.cluster.name)
@@ -45,6 +51,24 @@ final class SimulatedUser {
         let settings = "snapshotCount \(snapshotCount), Pod revision \(podRevision)"
         world.note(.fault, "the user applies \(replicas) replicas, \(settings)")
         world.store.put(.etcdClusters, object)
+    }
+
+    /// The snapshot has only a key with the restore's ID, by which the checker knows it.
+    func requestRestore() -> Bool {
+        guard world.record?.phase == .bootstrapped else { return false }
+        let id = "restore-\(world.snapshots.count + 1)"
+        world.snapshots[id] = SimulatedSnapshot([.put(key: id, value: "v")])
+        world.note(.fault, "the user requests \(id)")
+        restore = id
+        applySpec()
+        return true
+    }
+
+    func withdrawRestore() -> Bool {
+        world.note(.fault, "the user removes spec.restore")
+        restore = nil
+        applySpec()
+        return true
     }
 
     /// Called once a minute.

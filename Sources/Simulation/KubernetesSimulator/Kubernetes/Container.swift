@@ -17,6 +17,8 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     let startedAt: Int
     /// Nil once the container has stopped.
     var agent: MemberAgent?
+    /// Takes the place of `agent` in a work Pod.
+    var work: SimulatedWork?
     private(set) var memberProcess: SimulatedProcess?
     /// The kubelet has sent SIGTERM.
     var isTerminating = false
@@ -55,6 +57,10 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
             podUID: podUID,
             podIP: podIP
         )
+        if volume.isWorkVolume {
+            work = SimulatedWork(world, identity, volume: root)
+            return
+        }
         agent = MemberAgent(
             identity,
             volume: root,

@@ -101,7 +101,7 @@ extension KubernetesWorld {
                 !taken.contains(candidate.name)
             else { return false }
             if let home = bound?.node { return candidate === home }
-            return !hasVolumeInUse(candidate)
+            return pod.name == Self.workPodName || !hasVolumeInUse(candidate)
         }
         if candidates.isEmpty {
             let condition: Object = ["type": "PodScheduled", "message": "no node is available"]
@@ -117,7 +117,7 @@ extension KubernetesWorld {
     /// Such a node is avoided: a new Pod there would lock out the member whose volume it has.
     private func hasVolumeInUse(_ node: SimulatedNode) -> Bool {
         volumes.contains { (local: SimulatedVolume) -> Bool in
-            guard local.node === node, !local.isDestroyed else { return false }
+            guard local.node === node, !local.isDestroyed, !local.isWorkVolume else { return false }
             return store.get(.claims, local.claimName)?.label("trash") == nil
         }
     }

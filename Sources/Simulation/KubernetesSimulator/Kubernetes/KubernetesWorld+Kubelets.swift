@@ -35,6 +35,7 @@ extension KubernetesWorld {
     func stop(_ container: Container) {
         if let process = container.memberProcess { end(process, .signal(9), "") }
         container.agent = nil
+        container.work = nil
         containers.removeAll { $0 === container }
     }
 

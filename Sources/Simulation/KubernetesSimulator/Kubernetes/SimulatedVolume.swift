@@ -41,6 +41,8 @@ final class SimulatedVolume {
         return disk
     }
 
+    var isWorkVolume: Bool { member == KubernetesWorld.workPodName }
+
     /// No fault or user has taken its data, or is about to.
     var isSound: Bool { deletedAt == nil && !isDestroyed && !isWiped && !isAbandoned }
 

@@ -50,6 +50,11 @@ struct APIPort: APIServer {
             let mark = Object.string("\(world.stage.now)")
             store.edit(request.resource, request.name) { $0["metadata", "labels", "seen"] = mark }
         }
+        if request.verb == .create, request.resource == .pods, world.isActive(.podQuota),
+            store.all(.pods).count >= world.podQuota
+        {
+            throw APIError(status: 403, reason: "Forbidden", message: "exceeded quota: pods")
+        }
         let before = store.get(request.resource, request.name)
         let response: Object
         do throws(APIError) {

@@ -55,7 +55,7 @@ struct AgentPort: AgentConnection {
         throw noResponse("connection reset")
     }
 
-    private func connect() async throws(OperatorError) -> Container {
+    func connect() async throws(OperatorError) -> Container {
         if process.isDead { throw noResponse("the operator has exited") }
         let found = world.containers.first { $0.podUID == recipient.podUID }
         if let found, found.node.state == .up { return found }

@@ -45,7 +45,7 @@ extension OperatorProcess {
             specs: specs,
             executor: executor,
             backups: WorkPodBackups(runtime),
-            backupWork: nil,
+            backupWork: WorkPodBackups(runtime),
             fleet: Fleet(sharesMachine: false),
             planner: { [self] seen in decide(seen) },
             progress: progress,
@@ -70,6 +70,9 @@ extension OperatorProcess {
         context.connectAgent = { [self] recipient, _, _, _ in
             AgentPort(process: self, recipient: recipient)
         }
+        context.connectWork = { [self] recipient, _, _, _ in
+            WorkPort(process: self, recipient: recipient)
+        }
         context.sleep = { [self] duration in
             await world.sleep(Int(duration / Duration.microseconds(1)))
         }
@@ -89,16 +92,19 @@ extension OperatorProcess {
     }
 
     private func decide(_ seen: Observation) -> Plan {
-        let plan = Planning.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
+        var plan = Planning.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
+        plan.jobs.removeAll { $0.kind != .fetching }
+        if !isDead { world.checker.operatorPlanned(plan) }
         trace(plan)
         return plan
     }
 
     private func runInBackground(_ body: @escaping @Sendable () async -> Void) {
-        world.spawnTask { [self] in
+        let started = Task(executorPreference: world.stagehand) { [self] in
             await body()
             sleeper.ring()
         }
+        if isDead { started.cancel() } else { tasks.append(started) }
     }
 
     private func noteRollback() {

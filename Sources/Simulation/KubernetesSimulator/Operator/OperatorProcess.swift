@@ -22,8 +22,9 @@ final class OperatorProcess: @unchecked Sendable {  // because one thread drives
     /// The current worker's.
     var records: ConfigMapRecords?
     var needsNewWorker = false
+    /// They are canceled when it dies.
+    var tasks: [Task<Void, Never>] = []
     private var pausedUntil = 0
-    private var task: Task<Void, Never>?
     private var lastSteps: [Step] = []
     private var lastSummary = ""
     /// The number of consecutive plans with the same steps.
@@ -39,7 +40,7 @@ final class OperatorProcess: @unchecked Sendable {  // because one thread drives
 
     func start() {
         world.note(.lead, "\(name) acquires the Lease")
-        task = Task(executorPreference: world.stagehand) { [self] in await reconcileUntilDead() }
+        tasks = [Task(executorPreference: world.stagehand) { [self] in await reconcileUntilDead() }]
     }
 
     func kill(_ cause: String) {
@@ -48,8 +49,8 @@ final class OperatorProcess: @unchecked Sendable {  // because one thread drives
         if !isDeposed { world.leaseFreeAt = world.stage.now + Self.leaseDuration }
         isDead = true
         world.operators.removeAll { $0 === self }
-        task?.cancel()
-        task = nil
+        for task in tasks { task.cancel() }
+        tasks = []
         sleeper.ring()
     }
 

@@ -136,6 +136,8 @@ package enum Fault: String, CaseIterable, Sendable {
     case forceDeletion
     /// The record's ConfigMap is replaced with an earlier version.
     case recordRollback
+    /// A ResourceQuota allows no more Pods than there are.
+    case podQuota
 
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
@@ -147,7 +149,7 @@ package enum Fault: String, CaseIterable, Sendable {
             .operatorKill, .operatorCrash, .memberKill, .wipe, .lostAnswer, .clockJump, .edit,
             .settings,
         ]
-        return shared + Array(Fault.allCases.drop { $0 != .staleCache })
+        return shared + Array(Fault.allCases.drop { $0 != .staleCache }) + [.restore]
     }()
 
     package var position: Int {

@@ -131,6 +131,8 @@ package enum Occasion: String, CaseIterable, Sendable {
     case writeBehindPartition
     case memberDeclaredLost
     case nodeOutOfService
+    /// Stopped members gave up their Pods for a seed.
+    case roomMade
     /// The run ended with a cluster that cannot be healed, and a status that says why.
     case endedBlocked
 
@@ -145,7 +147,7 @@ package enum Occasion: String, CaseIterable, Sendable {
             .stepMemberRemoved, .stepMemberDiscarded, .stepTrashPurged, .stepLearnerAdded,
             .stepMemberPromoted, .stepLeaderMoved, .stepRecoveryBegun, .stepRecoveryCancelled,
             .stepSurvivorChosen, .stepSalvaged, .stepSeedBuilt, .stepRecovered, .stepMemberUpdated,
-            .stepRolledOut, .stepScaled, .writeForgiven,
+            .stepRolledOut, .stepScaled, .writeForgiven, .stepRestoreBegun, .restored,
         ]
         return shared + Array(Occasion.allCases.drop { $0 != .podEvicted })
     }()

@@ -1,0 +1,44 @@
+import OperatorSimulator
+import Planning
+import SimulationKit
+
+/// A restore runs once, skips the old cluster's revisions, and saves the data that it replaces.
+extension KubernetesChecker {
+    func operatorPlanned(_ plan: Plan) {
+        for step in plan.steps {
+            switch step {
+            case .makeRoom: world.stage.count(.roomMade)
+            case .skipReplacedData(let id): skippedSafetyBackups.insert(id)
+            default: break
+            }
+        }
+    }
+
+    /// Returns whether this first member of a new cluster has a restore's snapshot. A second run of
+    /// a restore does not count, so the writes that it drops are reported as lost.
+    func restoreOpened(_ replica: Replica, replacing keys: [String], of members: [String]) -> Bool {
+        let ids = world.snapshots.keys.filter { replica.story.store[$0] != nil }
+        guard let id = ids.first, replacedKeys[id] == nil else { return false }
+        replacedKeys[id] = (keys, members)
+        world.stage.count(.restored)
+        let first = replica.story.revision
+        // Otherwise only the status knew the old revision, and faults may have reset that.
+        let hadData = members.contains { world.volume(of: $0)?.isSound == true }
+        if first <= revision, hadData {
+            report(Self.restores, "\(id) starts at revision \(first), after \(revision)")
+        }
+        revision = first
+        return true
+    }
+
+    /// Faults that take an old member's data may take the last writes with it.
+    func checkSafetyBackups() {
+        for (id, old) in replacedKeys.sorted(by: { $0.key < $1.key }) {
+            guard !skippedSafetyBackups.contains(id),
+                old.members.allSatisfy({ world.volume(of: $0)?.isSound ?? true }),
+                let key = old.keys.first(where: { safetyBackups[id]?[$0] == nil })
+            else { continue }
+            report(Self.restores, "\(key) is missing from the safety backup of \(id)")
+        }
+    }
+}
