@@ -45,7 +45,7 @@ final class FakeContainer: ProcessHost, RecoveryTools {
 
     func adopt(ifOlderThan age: Duration) -> Int { 0 }
     func isStopping(_ data: String) -> Bool { false }
-    func users(below directory: String) -> [String] { [] }
+    func directoriesInUse(below directory: String) -> [String] { [] }
 
     func process(using data: String) -> ProcessState {
         let isRunning = state.withLock { $0.isRunning }

@@ -107,9 +107,9 @@ import Testing
         let listener = try Listener()
         let url = "http://127.0.0.1:\(listener.port)"
         // This test may itself run in a service.
-        let objection = Overseer.objection(to: url)
+        let objection = SupervisorCheck.objection(to: url)
         #expect(objection.map { $0.contains("would restart it") } ?? true)
         listener.stop()
-        #expect(Overseer.objection(to: url)?.contains("no local process found") == true)
+        #expect(SupervisorCheck.objection(to: url)?.contains("no local process found") == true)
     }
 }

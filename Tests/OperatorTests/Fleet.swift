@@ -143,7 +143,7 @@ final class Fleet: Sendable {
     func running() throws -> [String] {
         let runtime = LocalRuntime(root: try state.root, events: try FileEvents())
         try runtime.adopt(ifOlderThan: .zero)
-        return runtime.users(below: try state.root)
+        return runtime.directoriesInUse(below: try state.root)
     }
 
     /// Ends whatever still runs and removes everything.
@@ -153,7 +153,7 @@ final class Fleet: Sendable {
             try runtime.adopt(ifOlderThan: .zero)
             for name in try state.clusters() {
                 let cluster = state.cluster(name)
-                let users = runtime.users(below: cluster.path)
+                let users = runtime.directoriesInUse(below: cluster.path)
                 try await runtime.stopAll(users, patience: .seconds(5))
             }
         }

@@ -203,7 +203,7 @@ import Testing
         try link(moved, stage.root)
         let second = LocalRuntime(root: moved, events: try FileEvents())
         #expect(try second.adopt(ifOlderThan: .zero) == 1)
-        let data = try #require(second.users(below: moved).first)
+        let data = try #require(second.directoriesInUse(below: moved).first)
         #expect(data == moved + stage.data.dropFirst(stage.root.count))
         guard case .running(id, _) = second.process(using: data) else {
             Issue.record("process \(id) was not found again")

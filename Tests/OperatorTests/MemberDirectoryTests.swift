@@ -50,12 +50,12 @@ import Testing
         defer { place.folder.remove() }
         let mount = place.folder.path + "/mount"
         let missing = #expect(throws: OperatorError.self) {
-            try place.member.settle(on: mount, of: record)
+            try place.member.create(on: mount, of: record)
         }
         #expect(missing?.description.contains("mount its disk") == true)
         try place.disk.createDirectory(mount)
         for _ in 0..<2 {
-            try place.member.settle(on: mount, of: record)
+            try place.member.create(on: mount, of: record)
             #expect(place.member.state(in: record) == .empty)
             try place.member.stamp(record)
         }
@@ -70,7 +70,7 @@ import Testing
             Issue.record("a disk that is away is no lost directory")
             return
         }
-        try place.member.settle(on: mount, of: record)
+        try place.member.create(on: mount, of: record)
         #expect(try place.disk.list(mount).isEmpty, "nothing begins beside it")
         try place.disk.remove(mount)
         try place.disk.rename(mount + ".away", to: mount)

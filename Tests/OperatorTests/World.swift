@@ -191,7 +191,7 @@ final class FakeMembers: ProcessHost {
         }
     }
 
-    func users(below directory: String) -> [String] {
+    func directoriesInUse(below directory: String) -> [String] {
         state.withLock { $0.running.union($0.foreign) }.filter { $0.hasPrefix(directory + "/") }
             .sorted()
     }

@@ -64,7 +64,7 @@ package struct DrillJob: Sendable {
         var seen = DrillObservation(time: wallNow())
         do throws(OperatorError) {
             // A member that another drill has left still uses its files.
-            try await LocalRuntime.endLeftOvers(below: place.path, of: state)
+            try await LocalRuntime.stopOrphans(below: place.path, of: state)
             var last: RestoreDrill.Outcome?
             for past in try pasts(moment) {
                 seen.source += (seen.source.isEmpty ? "" : " and ") + past.name

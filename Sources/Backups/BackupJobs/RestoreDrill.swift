@@ -113,7 +113,7 @@ package final class RestoreDrill: Sendable {
             let size = try FileDisk().status(path)?.size ?? 0
             try FileDisk().checkRoom(for: 2 * size, to: "restore \(past.name) in", folder)
         }
-        let member = try LoneMember(
+        let member = try TemporaryMember(
             "drill",
             on: folder + "/data",
             certificateIn: usesTLS ? folder : nil
@@ -163,7 +163,7 @@ package final class RestoreDrill: Sendable {
         return try SnapshotTrailer.isThere(in: file)
     }
 
-    private func start(_ member: LoneMember, log: String) throws(OperatorError) {
+    private func start(_ member: TemporaryMember, log: String) throws(OperatorError) {
         // A backup may be larger than what etcd allows where nobody has said anything.
         let options = ["--quota-backend-bytes=-1"]
         let started = try member.start(program, options, by: runner, log: log)
@@ -171,7 +171,7 @@ package final class RestoreDrill: Sendable {
     }
 
     private func compare(
-        _ member: LoneMember,
+        _ member: TemporaryMember,
         _ facts: SnapshotFacts,
         _ name: String,
         log: String

@@ -18,11 +18,11 @@ package struct RestoreJob: Sendable {
     private let tools: any RecoveryTools
     private let programs: any ProgramStore
     private let snapshots: any SnapshotTools
-    private let endLeftOvers: EndLeftOvers
+    private let stopOrphans: StopOrphans
     private let pace = Pace()
 
     /// Ends the processes that one which is gone has left, with data below a folder.
-    package typealias EndLeftOvers =
+    package typealias StopOrphans =
         @Sendable (_ folder: String) async throws(OperatorError) -> Void
 
     package init(
@@ -32,7 +32,7 @@ package struct RestoreJob: Sendable {
         tools: any RecoveryTools,
         programs: any ProgramStore,
         snapshots: any SnapshotTools,
-        endLeftOvers: @escaping EndLeftOvers = { _ in }
+        stopOrphans: @escaping StopOrphans = { _ in }
     ) {
         self.state = state
         self.cluster = state.cluster(cluster)
@@ -40,7 +40,7 @@ package struct RestoreJob: Sendable {
         self.tools = tools
         self.programs = programs
         self.snapshots = snapshots
-        self.endLeftOvers = endLeftOvers
+        self.stopOrphans = stopOrphans
     }
 
     /// - Parameter memberBinary: Nil: `etcd-member` beside this program.
@@ -64,8 +64,8 @@ package struct RestoreJob: Sendable {
             tools: tools,
             programs: programs,
             snapshots: try SnapshotReader(memberBinary: memberBinary),
-            endLeftOvers: { folder throws(OperatorError) in
-                try await LocalRuntime.endLeftOvers(below: folder, of: state)
+            stopOrphans: { folder throws(OperatorError) in
+                try await LocalRuntime.stopOrphans(below: folder, of: state)
             }
         )
     }
@@ -123,7 +123,7 @@ package struct RestoreJob: Sendable {
         if case .nothing = source { return }
         prepared.past = past
         // An etcd that an earlier try has left may still use its copy (safety rule 12).
-        try await endLeftOvers(place.path)
+        try await stopOrphans(place.path)
         try clean(of: record)
         let name = "snapshot-\(prepared.tried.fileName).db"
         let path = "\(place.path)/\(name)"

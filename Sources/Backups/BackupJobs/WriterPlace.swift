@@ -55,7 +55,7 @@ extension ClusterDirectory {
     package func save(site: String) throws(OperatorError) {
         let bytes = Array(site.utf8)
         guard (try? disk.read(siteFile, maxSize: 256)) != bytes else { return }
-        try makeFolder(path)
+        try createDirectory(path)
         try onDisk { () throws(DiskError) in try disk.replace(siteFile, with: bytes) }
     }
 }

@@ -211,11 +211,11 @@ package final class WorkAgent: Sendable {
         guard let claim = mounts?.claim, let folder = mounts?.localSpec.backup.store.folder else {
             return
         }
-        guard volume.directory.isFolder(claim.mountPath) else {
+        guard volume.directory.isDirectory(claim.mountPath) else {
             let what = "PersistentVolumeClaim \(claim.name) is not mounted in \(identity.member)"
             throw OperatorError(.store, what)
         }
-        try volume.directory.makeFolder(folder)
+        try volume.directory.createDirectory(folder)
     }
 
     /// While no operator is in contact, follows rotated Secrets and restarts the delta log, which

@@ -117,7 +117,7 @@ package final class LocalOperator: Sendable {
                 tasks.addTask { try await control.run() }
                 tasks.addTask { await self.supervise(group) }
                 tasks.addTask { await self.watchWorkers() }
-                tasks.addTask { await LocalOperator.runToEnd { await self.beat() } }
+                tasks.addTask { await LocalOperator.runToEnd { await self.writeHeartbeat() } }
                 if let address = configuration.metricsAddress {
                     tasks.addTask { await self.serveMetrics(at: address, group) }
                 }
@@ -155,7 +155,7 @@ package final class LocalOperator: Sendable {
 
     /// Ends the members when that was asked for, and says how many go on.
     private func leave() async {
-        let data = runtime.users(below: directory.root + "/clusters")
+        let data = runtime.directoriesInUse(below: directory.root + "/clusters")
         guard configuration.stopOnExit else {
             report.yield(.leaving(running: data.count, stopped: 0))
             return
@@ -167,7 +167,7 @@ package final class LocalOperator: Sendable {
         } catch {
             logger.error("cannot stop the members", metadata: ["error": "\(error)"])
         }
-        let left = runtime.users(below: directory.root + "/clusters").count
+        let left = runtime.directoriesInUse(below: directory.root + "/clusters").count
         report.yield(.leaving(running: left, stopped: data.count - left))
     }
 
@@ -345,10 +345,10 @@ package final class LocalOperator: Sendable {
     }
 
     /// Others see by the time of a file that the operator is at work.
-    private func beat() async {
+    private func writeHeartbeat() async {
         while !Task.isCancelled {
             do throws(OperatorError) {
-                try directory.beat()
+                try directory.writeHeartbeat()
             } catch {
                 // Then it looks as if it hung, which is not far from the truth.
                 logger.debug("cannot write the heartbeat", metadata: ["error": "\(error)"])

@@ -68,7 +68,7 @@ package struct BackupProcess: BackupWork {
         begun: (ToolProcess) -> Void = { _ in }
     ) async throws(OperatorError) {
         let folder = cluster.backups
-        try cluster.makeFolder(folder.path)
+        try cluster.createDirectory(folder.path)
         let arguments =
             [
                 "backup", command, cluster.name.name, "--namespace", cluster.name.namespace,

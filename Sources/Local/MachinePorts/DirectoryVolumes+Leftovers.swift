@@ -14,7 +14,7 @@ extension DirectoryVolumes {
             if try !directory.trashNames().isEmpty {
                 found.descriptions.append("\(directory.trash) is not empty")
             }
-            for data in processes.users(below: directory.path) {
+            for data in processes.directoriesInUse(below: directory.path) {
                 found.descriptions.append("a process is using \(data)")
             }
             found.rebuilt = try rebuildRecord(from: members)

@@ -23,7 +23,7 @@ extension DirectoryVolumes {
     func clear(_ path: String) throws(OperatorError) -> Bool {
         // The last scan may have found a tool that has exited since.
         try processes.adopt(ifOlderThan: .zero)
-        let used = processes.users(below: path)
+        let used = processes.directoriesInUse(below: path)
         for data in used { _ = try processes.stop(data, patience: .seconds(3)) }
         guard used.isEmpty else { return false }
         try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }

@@ -49,7 +49,7 @@ package final class DirectoryVolumes: Volumes {
     // MARK: - Creating
 
     package func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]? {
-        let deleted = try directory.deletedBefore(trash: trash)
+        let deleted = try directory.predecessorUIDs(trash: trash)
         // Members on their own disks outlive a lost state directory, and are newer than any backup.
         let others = try directory.membersElsewhere(on: cluster.spec.storage.paths, except: deleted)
         guard let first = others.first else { return deleted.isEmpty ? nil : deleted }
@@ -68,12 +68,12 @@ package final class DirectoryVolumes: Volumes {
     }
 
     package func missingDisks(of spec: ClusterSpec) async -> [String] {
-        spec.storage.paths.filter { !directory.isFolder($0) }
+        spec.storage.paths.filter { !directory.isDirectory($0) }
     }
 
     package func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError) {
         let files = directory.member(member)
-        if let disk = record.member(member)?.disk { try files.settle(on: disk, of: record) }
+        if let disk = record.member(member)?.disk { try files.create(on: disk, of: record) }
         guard let problem = try files.stamp(record) else { return }
         logger.warning(
             "cannot update a member's copy of the cluster record",

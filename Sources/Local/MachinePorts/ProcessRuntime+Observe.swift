@@ -50,7 +50,7 @@ extension ProcessRuntime {
 
     package func strays(besides members: [String]) async -> [String] {
         let known = members.map { directory.member($0).data }
-        let used = processes.users(below: "\(directory.path)/members")
+        let used = processes.directoriesInUse(below: "\(directory.path)/members")
         return used.filter { !known.contains($0) }.map { data in
             switch processes.process(using: data) {
             case .running(let id, _): "process \(id) is using \(data)"

@@ -19,7 +19,7 @@ package final class ProcessRuntime: Runtime {
         _ directory: ClusterDirectory,
         processes: any ProcessHost,
         ports: Ports,
-        adoptionBlocker: @escaping @Sendable (String) -> String? = Overseer.objection
+        adoptionBlocker: @escaping @Sendable (String) -> String? = SupervisorCheck.objection
     ) {
         self.directory = directory
         self.processes = processes

@@ -41,7 +41,7 @@ final class SimulatedRuntime: ProcessHost, @unchecked Sendable {  // because one
         run.isDead ? [] : run.ended.removeValue(forKey: data) ?? []
     }
 
-    func users(below directory: String) -> [String] {
+    func directoriesInUse(below directory: String) -> [String] {
         world.processes.filter { !$0.isHidden && $0.data.hasPrefix(directory + "/") }
             .map(\.data).sorted()
     }

@@ -28,8 +28,8 @@ package struct DeltaJob: Sendable {
         self.cluster = cluster
         directory = LogDirectory(of: cluster.backups)
         // Whoever has begun this may not have said yet that it is at work.
-        let known = [state.lastManager, getppid()]
-        isSuperseded = { state.lastManager.map { !known.contains($0) } ?? false }
+        let known = [state.lastOperatorPID, getppid()]
+        isSuperseded = { state.lastOperatorPID.map { !known.contains($0) } ?? false }
     }
 
     package func run() async throws(OperatorError) {

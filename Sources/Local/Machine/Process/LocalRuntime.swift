@@ -33,7 +33,7 @@ package final class LocalRuntime: ProcessHost {
     }
 
     private let table: ProcessTable
-    private let scanner: Lookout
+    private let scanner: ProcessScanner
     private let events: FileEvents
     private let state = Mutex(State())
     /// Held from the start of a scan or spawn until the resulting processes are tracked, so that a
@@ -56,7 +56,7 @@ package final class LocalRuntime: ProcessHost {
         command: @escaping @Sendable (Int32) -> [UInt8]? = ProcFile.command
     ) {
         table = ProcessTable(stateDirectory: root)
-        scanner = Lookout(table, identity: identity, names: names, command: command)
+        scanner = ProcessScanner(table, identity: identity, names: names, command: command)
         self.events = events
         // At most one element per process is pending. Dropping one would only delay a reconcile.
         (exits, exited) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1024))
@@ -150,7 +150,7 @@ package final class LocalRuntime: ProcessHost {
     }
 
     /// The data directories below `directory` that a managed or foreign process is using.
-    package func users(below directory: String) -> [String] {
+    package func directoriesInUse(below directory: String) -> [String] {
         state.withLock { state in
             (Array(state.running.keys) + Array(state.foreign.keys))
                 .filter { $0.hasPrefix(directory + "/") }.sorted()
@@ -280,14 +280,14 @@ package final class LocalRuntime: ProcessHost {
 
     /// Stops the members with data below `folder` that were left running by a process that has
     /// exited. Throws if a foreign process is using a data directory there.
-    package static func endLeftOvers(
+    package static func stopOrphans(
         below folder: String,
         of state: StateDirectory
     ) async throws(OperatorError) {
         let runtime = LocalRuntime(root: state.root, events: try FileEvents())
         try runtime.adopt(ifOlderThan: .zero)
-        try await runtime.stopAll(runtime.users(below: folder), patience: .seconds(3))
-        for data in runtime.users(below: folder) {
+        try await runtime.stopAll(runtime.directoriesInUse(below: folder), patience: .seconds(3))
+        for data in runtime.directoriesInUse(below: folder) {
             guard case .foreign(let why) = runtime.process(using: data) else { continue }
             throw OperatorError(.foreign, why, at: data, remedy: "stop that process")
         }

@@ -23,7 +23,7 @@ package protocol ProcessHost: Sendable {
     func takeEnded(_ data: String) -> [EndedProcess]
 
     /// The data directories below `directory` that a managed or foreign process is using.
-    func users(below directory: String) -> [String]
+    func directoriesInUse(below directory: String) -> [String]
 
     /// Starts a binary on a data directory. Throws if any process is already using the directory.
     ///

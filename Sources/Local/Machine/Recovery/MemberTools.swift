@@ -76,7 +76,7 @@ package struct MemberTools: RecoveryTools {
                 at: copy.data
             )
         }
-        let member = try LoneMember(copy.name, on: copy.data, certificateIn: copy.folder)
+        let member = try TemporaryMember(copy.name, on: copy.data, certificateIn: copy.folder)
         let log = copy.folder + "/forced.log"
         let database = copy.data + "/member/snap/db"
         var previous: Int64?

@@ -73,7 +73,7 @@ package struct ClusterDirectory: Sendable {
     /// Loads the record in order to manage the cluster, and rewrites it in this version's encoding.
     /// Settings unknown to the version that wrote it are pinned to this version's defaults, so that
     /// later upgrades do not change them (safety rule 35, inert upgrades).
-    package func completeRecord() throws(OperatorError) -> ClusterRecord? {
+    package func loadAndUpgradeRecord() throws(OperatorError) -> ClusterRecord? {
         guard var record = try record() else { return nil }
         record.latchDefaults()
         let bytes = encoder.encode(record)
@@ -127,19 +127,21 @@ package struct ClusterDirectory: Sendable {
     }
 
     package func save(_ record: ClusterRecord) throws(OperatorError) {
-        try makeFolder(path)
+        try createDirectory(path)
         try StateFile.save(bytes: encoder.encode(record), at: path + "/cluster.json", on: disk)
     }
 
     /// Also false if the path cannot be examined.
-    package func isFolder(_ path: String) -> Bool { (try? disk.status(path))?.isDirectory == true }
+    package func isDirectory(_ path: String) -> Bool {
+        (try? disk.status(path))?.isDirectory == true
+    }
 
     package func status() throws(OperatorError) -> ClusterStatus? {
         try StateFile.load(ClusterStatus.self, at: path + "/status.json", on: disk)
     }
 
     package func save(_ status: ClusterStatus) throws(OperatorError) {
-        try makeFolder(path)
+        try createDirectory(path)
         try resave(status)
     }
 
@@ -201,7 +203,7 @@ package struct ClusterDirectory: Sendable {
     }
 
     package func append(_ event: Event) throws(OperatorError) {
-        try makeFolder(path)
+        try createDirectory(path)
         try LineFile(path: path + "/events.jsonl", disk: disk, maxBytes: 256 << 10).append(event)
     }
 
@@ -210,14 +212,14 @@ package struct ClusterDirectory: Sendable {
     }
 
     package func append(_ entry: JournalEntry) throws(OperatorError) {
-        try makeFolder(path)
+        try createDirectory(path)
         try LineFile(path: path + "/journal.jsonl", disk: disk).append(entry)
     }
 
     /// Records the changes in progress, so that the next operator can journal them if this one
     /// crashes. The file is useful only if the machine stays up, so it is not synced. Errors are
     /// ignored: losing it costs only a journal line.
-    package func keep(underWay changes: [JournalEntry]) {
+    package func save(inProgress changes: [JournalEntry]) {
         try? disk.replaceContent(of: underWay, with: JSON.encode(changes, pretty: false))
     }
 
@@ -323,7 +325,7 @@ package struct ClusterDirectory: Sendable {
 
     /// Creates `members/` and writes the cluster's uid to `members/.sentinel`.
     package func writeSentinel(_ uid: String) throws(OperatorError) {
-        try makeFolder(path + "/members")
+        try createDirectory(path + "/members")
         try onDisk { () throws(DiskError) in
             try disk.replace(path + "/members/.sentinel", with: Array("\(uid)\n".utf8))
         }
@@ -381,7 +383,7 @@ package struct ClusterDirectory: Sendable {
 
     /// The uids of deleted clusters with this name and of their predecessors, according to the
     /// records in the state directory's trash.
-    package func deletedBefore(trash: String) throws(OperatorError) -> [String] {
+    package func predecessorUIDs(trash: String) throws(OperatorError) -> [String] {
         var uids: [String] = []
         for place in try names(trash) where place.hasSuffix("-\(name.namespace)-\(name.name)") {
             // Skip unreadable records.
@@ -428,7 +430,7 @@ package struct ClusterDirectory: Sendable {
         }
     }
 
-    package func makeFolder(_ directory: String) throws(OperatorError) {
+    package func createDirectory(_ directory: String) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try disk.createDirectory(directory)
         }

@@ -75,7 +75,7 @@ package struct MemberDirectory: Sendable {
     /// becomes a symbolic link to it, so that all members are found under `members/`.
     ///
     /// - Parameter directory: Must exist, as proof that the disk is mounted.
-    package func settle(on directory: String, of record: ClusterRecord) throws(OperatorError) {
+    package func create(on directory: String, of record: ClusterRecord) throws(OperatorError) {
         let home = "\(directory)/etcd-operator-\(record.uid)"
         let place = "\(home)/\(member)"
         do throws(DiskError) {
@@ -131,7 +131,7 @@ package struct MemberDirectory: Sendable {
                 )
             }
         }
-        try cluster.makeFolder(path + "/log")
+        try cluster.createDirectory(path + "/log")
         var problem: OperatorError?
         do throws(OperatorError) {
             try write(RecordCopy(of: current, cluster.encoder))

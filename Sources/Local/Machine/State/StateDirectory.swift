@@ -137,14 +137,14 @@ package struct StateDirectory: Sendable {
     /// How often a running operator writes the heartbeat file.
     package static let heartbeatInterval = Duration.seconds(10)
 
-    package func beat() throws(OperatorError) {
+    package func writeHeartbeat() throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try disk.replaceContent(of: root + "/heartbeat", with: Array("\(getpid())\n".utf8))
         }
     }
 
     /// The PID of the operator that last wrote the heartbeat. Nil if unknown.
-    package var lastManager: Int32? {
+    package var lastOperatorPID: Int32? {
         let text = try? disk.read(root + "/heartbeat", maxSize: 256)
         return text.flatMap { Int32(String(decoding: $0.dropLast(), as: UTF8.self)) }
     }

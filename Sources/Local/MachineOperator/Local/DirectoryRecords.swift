@@ -17,7 +17,7 @@ package struct DirectoryRecords: Records {
     package var location: String { directory.path }
 
     package func load() async throws(OperatorError) -> ClusterRecord? {
-        try directory.completeRecord()
+        try directory.loadAndUpgradeRecord()
     }
 
     package func save(_ record: ClusterRecord) async throws(OperatorError) {
@@ -65,6 +65,6 @@ package struct DirectoryRecords: Records {
     }
 
     package func saveUnfinishedSteps(_ entries: [JournalEntry]) async {
-        directory.keep(underWay: entries)
+        directory.save(inProgress: entries)
     }
 }

@@ -24,7 +24,7 @@ package struct LocalWorker: Sendable {
         programs: any ProgramStore,
         tools: any RecoveryTools,
         ports: Ports,
-        adoptionBlocker: @escaping @Sendable (String) -> String? = Overseer.objection,
+        adoptionBlocker: @escaping @Sendable (String) -> String? = SupervisorCheck.objection,
         ballast: Ballast? = nil,
         backupWork: (any BackupWork)? = nil,
         certificates: (any Certificates)? = nil,

@@ -80,7 +80,7 @@ struct Run: AsyncParsableCommand {
         try checkMemberBinary()
         raiseFileLimit()
         // With --stop-on-exit members are not meant to stay.
-        for warning in stopOnExit ? [] : Surroundings().warnings {
+        for warning in stopOnExit ? [] : ServiceContext().warnings {
             Terminal.standardError.write("warning: \(warning)\n")
         }
         var configuration = OperatorConfiguration(

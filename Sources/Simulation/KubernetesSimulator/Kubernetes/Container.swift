@@ -116,7 +116,7 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
         return taken
     }
 
-    func users(below directory: String) -> [String] {
+    func directoriesInUse(below directory: String) -> [String] {
         guard let running = memberProcess, running.data.hasPrefix(directory + "/") else {
             return []
         }

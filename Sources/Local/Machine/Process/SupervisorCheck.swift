@@ -2,7 +2,7 @@
 ///
 /// A member exits when it is removed from its cluster, and cannot rejoin. A supervisor would
 /// restart it in an endless crash loop and trigger alerts, so supervised members are not adopted.
-package enum Overseer {
+package enum SupervisorCheck {
     /// The process names of supervisors that restart their children.
     private static let known: Set<String> = [
         "supervisord", "runsv", "s6-supervise", "monit", "circusd", "god",
@@ -21,7 +21,7 @@ package enum Overseer {
         if ProcFile.text("/proc/\(process)/cgroup")?.contains("kubepods") == true {
             return "\(who) runs in a pod, and kubelet would restart it"
         }
-        let surroundings = Surroundings(of: process)
+        let surroundings = ServiceContext(of: process)
         if let unit = surroundings.unit {
             guard let settings = surroundings.settings else {
                 return

@@ -13,7 +13,7 @@ import TLS
 ///
 /// It holds a cluster's data, often without authentication, so both its ports require a certificate
 /// from a single-use CA. Other users of the machine cannot connect.
-package struct LoneMember: Sendable {
+package struct TemporaryMember: Sendable {
     package let name: String
     /// The value of `--data-dir`.
     package let data: String
@@ -35,7 +35,7 @@ package struct LoneMember: Sendable {
         clientURL = "\(scheme)://127.0.0.1:\(ports[0])"
         peerURL = "\(scheme)://127.0.0.1:\(ports[1])"
         if let directory {
-            files = try LoneMember.issueCertificate(in: directory)
+            files = try TemporaryMember.issueCertificate(in: directory)
         } else {
             files = nil
         }

@@ -4,14 +4,14 @@ import TestKit
 import Testing
 
 /// Safety rule 33: whoever starts an operator where members would not outlive it is told so.
-@Suite struct SurroundingsTests {
+@Suite struct ServiceContextTests {
     static let service = "0::/system.slice/etcd-operator.service\n"
     static let shell = "Name:\tetcd-operator\nPid:\t812\nPPid:\t640\n"
 
     struct Case: CustomTestStringConvertible {
         let name: String
-        var cgroup = SurroundingsTests.service
-        var status = SurroundingsTests.shell
+        var cgroup = ServiceContextTests.service
+        var status = ServiceContextTests.shell
         var isContainer = false
         var files: [String: String] = [:]
         /// What each warning contains, in their order.
@@ -136,7 +136,7 @@ import Testing
 
     @Test(arguments: cases)
     func `what would end the members is said, and nothing else`(_ example: Case) {
-        let surroundings = Surroundings(
+        let surroundings = ServiceContext(
             cgroup: example.cgroup,
             status: example.status,
             isContainer: example.isContainer,
@@ -157,7 +157,7 @@ import Testing
 
     @Test func `the unit that ships keeps members`() throws {
         let text = String(decoding: try readFile(Self.unit), as: UTF8.self)
-        let surroundings = Surroundings(
+        let surroundings = ServiceContext(
             cgroup: Self.service,
             status: Self.shell,
             isContainer: false,

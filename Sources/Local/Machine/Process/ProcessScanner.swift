@@ -11,7 +11,7 @@ import SystemClock
 ///
 /// Each scan runs on its own thread. If a query times out, a new scan starts. Scans skip that disk
 /// or process until the blocked query returns.
-final class Lookout: Sendable {
+final class ProcessScanner: Sendable {
     private let table: ProcessTable
     private let identity: @Sendable (String) -> FileIdentity?
     private let names: @Sendable (String) -> [String]?
@@ -53,10 +53,12 @@ final class Lookout: Sendable {
     /// The processes that use a data directory below the state directory, keyed by data directory.
     func users() throws(OperatorError) -> [String: [ProcessFacts]] {
         let started = monotonicNow()
-        while monotonicNow() - started < Lookout.scanTimeout {
+        while monotonicNow() - started < ProcessScanner.scanTimeout {
             let scan = begin()
             while scan.end.wait(timeout: .now() + .milliseconds(200)) == .timedOut {
-                if abandonIfHung(scan) || monotonicNow() - started >= Lookout.scanTimeout { break }
+                if abandonIfHung(scan) || monotonicNow() - started >= ProcessScanner.scanTimeout {
+                    break
+                }
             }
             if let users = scan.users.withLock(\.self) { return try users.get() }
         }
@@ -70,7 +72,7 @@ final class Lookout: Sendable {
     /// If the scan's current query has timed out, marks its disk as hung and returns true.
     private func abandonIfHung(_ scan: Scan) -> Bool {
         scan.query.withLock { query in
-            guard let at = query, monotonicNow() - at.since >= Lookout.queryTimeout else {
+            guard let at = query, monotonicNow() - at.since >= ProcessScanner.queryTimeout else {
                 return false
             }
             query?.isAbandoned = true

@@ -2,7 +2,7 @@ import DiskIO
 
 /// The systemd unit or container that a process runs in, which may stop the members together with
 /// the operator. Members have their own sessions, but stay in the operator's unit and container.
-package struct Surroundings: Hashable, Sendable {
+package struct ServiceContext: Hashable, Sendable {
     /// The systemd service, such as `etcd-operator.service`.
     let unit: String?
     /// Nil if there is no unit, or its unit files cannot be found.
@@ -17,7 +17,7 @@ package struct Surroundings: Hashable, Sendable {
             status: "",
             isContainer: false,
             ownFolders: [],
-            files: Surroundings.files,
+            files: ServiceContext.files,
             text: ProcFile.text
         )
     }
@@ -41,7 +41,7 @@ package struct Surroundings: Hashable, Sendable {
                 "\(environment("HOME") ?? "")/.config/systemd/user",
                 "/run/user/\(effectiveUser())/systemd/transient",
             ],
-            files: Surroundings.files,
+            files: ServiceContext.files,
             text: ProcFile.text
         )
     }
@@ -61,14 +61,14 @@ package struct Surroundings: Hashable, Sendable {
         files: (String) -> [String],
         text: (String) -> String?
     ) {
-        unit = Surroundings.unit(cgroup)
+        unit = ServiceContext.unit(cgroup)
         settings = unit.flatMap { unit in
             let folders =
                 cgroup.contains("/user@")
                 ? ownFolders + Self.folders("user") : Self.folders("system")
             return UnitSettings(of: unit, in: folders, files: files, text: text)
         }
-        let numbers = ["Pid:", "PPid:", "NSsid:"].map { Surroundings.number($0, in: status) }
+        let numbers = ["Pid:", "PPid:", "NSsid:"].map { ServiceContext.number($0, in: status) }
         // A minimal init or a shell as pid 1 waits for a child in its own session, and exits with
         // it. An orphan that was reparented to pid 1 is in a different session.
         endsContainer = numbers[0] == 1 || (isContainer && numbers[1] == 1 && numbers[2] == 1)
