@@ -252,8 +252,12 @@ package actor ClusterWorker {
         if consecutiveFailures > 0 {
             return min(.seconds(30), .milliseconds(250) * (1 << min(consecutiveFailures, 7)))
         }
+        // A restore waits for its fetch, and on Kubernetes only a reconcile sees that end.
+        if seen.fetching != nil || plan.jobs.contains(where: { $0.kind == .fetching }) {
+            return min(plan.recheckAfter, .seconds(1))
+        }
         // Keep the progress of a running job current in the status.
-        let job = seen.fetching ?? seen.backups?.underWay ?? seen.backups?.drilling
+        let job = seen.backups?.underWay ?? seen.backups?.drilling
         return job == nil ? plan.recheckAfter : min(plan.recheckAfter, .seconds(2))
     }
 

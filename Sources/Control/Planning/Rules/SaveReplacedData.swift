@@ -4,7 +4,7 @@ extension ClusterView {
     private static let saveRetryDelay = Duration.seconds(60)
 
     /// Makes a restore's safety backup from the trash, once the new cluster has its members. Until
-    /// then the trash has the data, and is not purged after a restore (safety rule 8, undoable restore).
+    /// then the trash has the data, and is not purged after a restore (safety rule 8).
     func saveReplacedData() -> [Proposal] {
         guard let unsaved = seen.unsavedData else { return [] }
         if unsaved.isSaved {

@@ -45,11 +45,13 @@ extension ObjectState {
     fileprivate func upkeep() -> [ObjectAction] {
         let wanted = record.podNames
         let leftovers = members.keys.filter { !wanted.contains($0) }.sorted()
-        // Leftovers go first: they may hold the room that a member needs.
-        return leftovers.flatMap(removeLeftover) + tenants.flatMap(maintain) + workUpkeep()
+        let (all, count) = (tenants, record.members.count)
+        // In the order of their claim to room. A restore is of no use without the work Pod.
+        return leftovers.flatMap(removeLeftover) + all.prefix(count).flatMap(maintain)
+            + workUpkeep() + all.dropFirst(count).flatMap(maintain)
     }
 
-    /// In the order in which they get room.
+    /// The members, followed by a seed and replaced members.
     private var tenants: [Tenant] {
         var tenants = record.members.map { member in
             var tenant = Tenant(
