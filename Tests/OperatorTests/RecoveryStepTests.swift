@@ -19,6 +19,7 @@ import Testing
     /// Tools that say what the test wants, and remember what they were given.
     private final class ScriptedTools: RecoveryTools {
         let failure = Mutex<OperatorError?>(nil)
+        let restored = Mutex<[FirstMember]>([])
         let disk: MemoryDisk
 
         init(_ disk: MemoryDisk) {
@@ -33,7 +34,8 @@ import Testing
         }
 
         func restore(_ member: FirstMember) async throws(OperatorError) {
-            write(member.data + "/member/wal/0.wal")
+            restored.withLock { $0.append(member) }
+            write(member.data + "/member/wal/0000000000000000-0000000000000000.wal")
             if let error = failure.withLock({ $0 }) { throw error }
         }
 
@@ -236,9 +238,7 @@ import Testing
     /// A restore that may defer its salvage, up to the selection of the survivor.
     private func deferredRestore() async throws -> Desk {
         let desk = try Desk()
-        var wanted = ClusterSpec.Restore()
-        wanted.id = "a"
-        desk.record?.recovery?.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
+        desk.record?.recovery?.restore = restoreA
         desk.record?.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 4)
         try await desk.run(chooseNewest)
         return desk
@@ -271,6 +271,55 @@ import Testing
         let repeated = try await desk.run(.saveReplacedData(restore: "a"))
         #expect(repeated == .unchanged)
         #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
+    }
+
+    @Test func `rule 3: a salvage that was deferred unread chooses the newest WAL`() async throws {
+        let desk = try Desk()
+        desk.record?.recovery?.restore = restoreA
+        desk.record?.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 4)
+        for step in [Step.deferSalvage, .buildSeed, .retireOld] { try await desk.run(step) }
+        let outcome = try await desk.run(.saveReplacedData(restore: "a"))
+        let source = "the data of orders-1 in the trash"
+        #expect(outcome == .changed(from: source, to: "a snapshot at revision 5"))
+    }
+
+    private var restoreA: PreparedRestore {
+        var wanted = ClusterSpec.Restore()
+        wanted.id = "a"
+        return PreparedRestore(wanted, tried: Timestamp(seconds: 1))
+    }
+
+    @Test(arguments: ["nothing", "revision", "authentication", "data"])
+    func `a prepared seed is built again only if it no longer fits`(change: String) async throws {
+        let desk = try Desk()
+        var recovery = try #require(desk.recovery)
+        desk.record?.recovery = nil
+        for step in [Step.reserveSeed, .prepareSeed(restoreA, like: "orders-0")] {
+            try await desk.run(step)
+        }
+        let revision: Int64 = change == "revision" ? 200_000_000 : 5
+        recovery.restore = restoreA
+        recovery.deferred = DeferredSalvage(revision: revision, appliedIndex: 4)
+        desk.record?.recovery = recovery
+        if change == "authentication" { desk.record?.accepted.spec.auth.enabled = false }
+        if change == "data" { try desk.disk.removeAll(desk.directory.member("orders-3").data) }
+        for step in [chooseNewest, .buildSeed] { try await desk.run(step) }
+
+        let builds = desk.tools.restored.withLock { $0 }
+        let last = try #require(builds.last)
+        #expect(builds.count == (change == "nothing" ? 1 : 2))
+        #expect(last.salvaged.bump >= revision + 1_000_000_000)
+        #expect(last.token == desk.known.token && last.peerURL == desk.known.members[0].peerURL)
+    }
+
+    @Test func `a withdrawn restore leaves no seed behind`() async throws {
+        let desk = try Desk()
+        desk.record?.recovery = nil
+        for step in [Step.reserveSeed, .prepareSeed(restoreA, like: "orders-0"), .releaseSeed] {
+            try await desk.run(step)
+        }
+        #expect(desk.known.reservedSeed == nil)
+        #expect(desk.names("members/orders-3") == nil)
     }
 
     @Test func `a deferred safety backup passes over deleted data`() async throws {

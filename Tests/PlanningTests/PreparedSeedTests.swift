@@ -113,7 +113,7 @@ import Testing
 
     @Test(arguments: [true, false])
     func `the members serve while the seed's Pod does not run`(isTransient: Bool) {
-        var seen = later(600, reserved())
+        var seen = later(60, reserved())
         seen.seedAbsence = Absence("orders-3: no storage class", isTransient: isTransient)
         #expect(plan(seen).steps.isEmpty)
         let report = report(seen)

@@ -175,7 +175,7 @@ import Testing
 }
 
 extension Observation {
-    fileprivate func unreachable(
+    func unreachable(
         _ index: Int,
         for duration: Duration,
         isTransient: Bool = false,

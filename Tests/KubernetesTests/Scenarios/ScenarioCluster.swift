@@ -111,6 +111,15 @@ struct ScenarioCluster: Sendable {
         try await namespace.get("events", "{.items[*].reason}").components(separatedBy: " ")
     }
 
+    /// The operator does so when a transfer between two agents has failed.
+    func hasRelayedSnapshot() async throws -> Bool {
+        let selector = "--selector=app.kubernetes.io/name=etcd-operator"
+        let log = try await ScenarioOperator.namespace.kubectl("logs", selector, "--tail=-1")
+        return log.split(separator: "\n").contains { line in
+            line.contains(namespace.name) && line.contains("relaying a snapshot")
+        }
+    }
+
     /// The members' Pods.
     func pods() async throws -> [ScenarioPod] {
         try await namespace.pods(Self.selector + ",etcd-operator.dev/member")

@@ -31,6 +31,7 @@ extension ScenarioTests {
                     try await cluster.patch(#"{"restore":\#(restore)}"#)
                     try await cluster.awaitIncarnation(2, markers: ["before"])
                 }
+                try #require(try await !cluster.hasRelayedSnapshot())
 
                 let flushed = cluster.writes
                 try await cluster.putAndAwaitLog("last")
