@@ -31,12 +31,14 @@ extension KubernetesChecker {
         return true
     }
 
-    /// Faults that take an old member's data may take the last writes with it.
+    /// Faults that take an old member's data may take the last writes with it. The keys may be in
+    /// the safety backup of an earlier restore, whose cluster never ran.
     func checkSafetyBackups() {
+        let saved = Set(safetyBackups.values.flatMap(\.keys))
         for (id, old) in replacedKeys.sorted(by: { $0.key < $1.key }) {
             guard !skippedSafetyBackups.contains(id),
                 old.members.allSatisfy({ world.volume(of: $0)?.isSound ?? true }),
-                let key = old.keys.first(where: { safetyBackups[id]?[$0] == nil })
+                let key = old.keys.first(where: { !saved.contains($0) })
             else { continue }
             report(Self.restores, "\(key) is missing from the safety backup of \(id)")
         }
