@@ -16,7 +16,13 @@ extension DirectoryVolumes {
     }
 
     package func clearSeed(_ member: String) async throws(OperatorError) -> Bool {
-        try clear(directory.member(member).path)
+        guard try clear(directory.member(member).path) else { return false }
+        // The record is about to forget it, so a power loss must not bring it back.
+        let (disk, members) = (directory.disk, directory.path + "/members")
+        try onDisk { () throws(DiskError) in
+            if try disk.status(members) != nil { try disk.syncDirectory(members) }
+        }
+        return true
     }
 
     /// Deletes a directory. If a process still uses it, stops that and returns false.
