@@ -37,7 +37,7 @@ import Testing
             ("emptyBudget", "voluntary disruption keeps quorum"),
             ("skipsEvictionHold", "voluntary disruption keeps quorum"),
             ("truncatesSnapshot", "no acknowledged write is lost"),
-            ("dropsSafetyBackup", "a restore can be undone, and reuses no revision"),
+            ("losesSafetyBackup", "a restore can be undone, and reuses no revision"),
             ("missesSpecEdits", "convergence"),
         ] as [(String, String)]
     )

@@ -49,7 +49,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     /// The operator keeps the first spec that it read.
     case missesSpecEdits
     /// The work Pod confirms a safety backup without keeping it.
-    case dropsSafetyBackup
+    case losesSafetyBackup
 
     /// The faults that expose the bug.
     fileprivate var faults: [Fault] {
@@ -60,7 +60,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .skipsEvictionHold: [.eviction, .settings]
         case .truncatesSnapshot: [.claimDeletion]
         case .missesSpecEdits: [.settings]
-        case .dropsSafetyBackup: [.restore]
+        case .losesSafetyBackup: [.restore]
         }
     }
 }

@@ -50,7 +50,7 @@ final class SimulatedWork: @unchecked Sendable {  // because one thread drives t
             result.job = job
         case .startJob(let job): throw OperatorError(.refused, "cannot \(job): it is not simulated")
         case .keepSafetyBackup(let record, _):
-            if world.options.bug == .dropsSafetyBackup { break }
+            if world.options.bug == .losesSafetyBackup { break }
             result = try await agent.execute(request)
             guard let id = record.recovery?.restore?.id else { break }
             let bytes: [UInt8] = try onDisk { () throws(DiskError) in
