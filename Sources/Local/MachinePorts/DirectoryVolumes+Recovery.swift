@@ -116,6 +116,8 @@ extension DirectoryVolumes {
             log: "\(files.path)/log/restore.log"
         )
         try await tools.restore(first)
+        // The last scan may have found the tool, which would then pass for a foreign process.
+        try processes.adopt(ifOlderThan: .zero)
     }
 
     package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
