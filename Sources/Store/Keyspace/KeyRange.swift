@@ -35,6 +35,11 @@ package struct KeyRange: Sendable, Hashable {
         return !from.precedes(to)
     }
 
+    /// The part of the range above one of its keys; nil for a single key.
+    func after(_ key: ArraySlice<UInt8>) -> KeyRange? {
+        end == .single ? nil : KeyRange(from: Array(key) + [0], end: end)
+    }
+
     package func contains(_ key: [UInt8]) -> Bool {
         switch end {
         case .single: key == from

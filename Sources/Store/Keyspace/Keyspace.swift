@@ -9,12 +9,15 @@
 /// (`committed`). The index of the last entry goes with each batch, so after a crash the log is
 /// replayed from there.
 ///
-/// An entry is applied by exactly one of `apply`, `applyBucketWrites` and `skip`.
+/// An entry is applied by exactly one of `apply`, `begin`, `applyBucketWrites` and `skip`.
 package final class Keyspace {
     let backend: any Backend
     var index: KeyIndex
     var buckets: SmallBuckets
     var pending = PendingWrites()
+    var unfinished: UnfinishedEntry?
+    /// The index and the open batch hold changes of the unfinished entry, above `revision`.
+    var hasPartialWrites = false
     var compaction: Compaction?
     var rangeCounts = RangeCounts()
     package var counters = KeyspaceCounters()
@@ -71,6 +74,9 @@ package final class Keyspace {
 
     /// Counts an entry as applied.
     func advance(to index: UInt64, term: UInt64) {
+        guard unfinished == nil else {
+            fatalError("cannot apply entry \(index): entry \(consistentIndex) is unfinished")
+        }
         guard index > consistentIndex else {
             fatalError(
                 "cannot apply entry \(index): consistent index is already \(consistentIndex)"
@@ -125,12 +131,17 @@ package final class Keyspace {
     /// About the bytes held in memory until they are committed, sealed batches among them.
     package var pendingBytes: Int { pending.byteCount }
 
+    /// The same without the largest sliced entry, which alone does not show a slow backend.
+    package var backlogBytes: Int { pending.byteCount - pending.excusedBytes }
+
     /// The operations gathered since the last seal.
     package var pendingOperations: Int { pending.open.operationCount }
 
     /// Ends the open batch, with the index and term of the last entry in it. It stays readable
-    /// here until it is reported `committed`. Nil when nothing happened since the last.
+    /// here until it is reported `committed`. Nil when nothing happened since the last, and
+    /// while an entry is unfinished.
     package func sealBatch() -> WriteBatch? {
+        guard unfinished == nil else { return nil }
         guard pendingOperations > 0 || consistentIndex != sealedIndex else { return nil }
         if consistentIndex != sealedIndex {
             write(.meta, MetaKey.consistentIndex, [UInt8](bigEndian: consistentIndex))

@@ -94,7 +94,7 @@ extension RangeRequest {
         return sortOrder == .none || sortOrder == .ascend
     }
 
-    var filtersRevisions: Bool {
+    package var filtersRevisions: Bool {
         minModRevision != 0 || maxModRevision != 0
             || minCreateRevision != 0 || maxCreateRevision != 0
     }

@@ -31,7 +31,8 @@ struct RangeScan {
         wanted = request.countOnly ? 0 : isLimited ? Int(request.limit) : request.fetchLimit
         limit = request.countOnly ? 0 : request.limit
         rest = range
-        if revision == current {
+        // The index counts what an unfinished entry has changed, which only that entry may see.
+        if revision == current, current > keyspace.revision || !keyspace.hasPartialWrites {
             known = keyspace.index.liveCount(range)
         } else if let earlier = keyspace.rangeCounts.closest(containing: range, at: revision) {
             known = earlier.count
@@ -93,7 +94,7 @@ extension KeyIndex {
     /// Offers the histories of a range in key order until `body` declines one.
     ///
     /// - Returns: The range from the declined key on; nil if none was declined.
-    fileprivate func consume(_ range: KeyRange, _ body: (KeyHistory) -> Bool) -> KeyRange? {
+    func consume(_ range: KeyRange, _ body: (KeyHistory) -> Bool) -> KeyRange? {
         var rest: KeyRange?
         visit(range) { page, positions in
             for position in positions where !body(page.histories[position]) {

@@ -80,6 +80,14 @@ enum EntryCommand {
         return id
     }
 
+    /// The lease that an entry's bytes revoke, if any. The request is field 9, its lease field 1.
+    static func revokedLease(in data: [UInt8]) -> Int64? {
+        guard case .bytes(let request)? = find(tag: 9 << 3 | 2, in: data, data.indices),
+            case .varint(let id)? = find(tag: 1 << 3, in: data, request)
+        else { return nil }
+        return Int64(bitPattern: id)
+    }
+
     /// The value of the first field with this tag. The search ends at a malformed field.
     private static func find(
         tag wanted: UInt64,

@@ -7,11 +7,14 @@ extension Member {
     /// Applies committed entries within the budget of a turn.
     func applyCommitted(within budget: inout Budget) {
         while !applyQueue.isEmpty, !budget.isSpent {
+            if let command = unfinishedCommand {
+                run(command, &budget) { keyspace.resume(work: &$0) }
+            }
             while !budget.isSpent, let entry = applyQueue.next() {
                 budget.spend(entry)
-                apply(entry)
+                apply(entry, &budget)
             }
-            guard applyQueue.isAtEndOfPortion else { return }
+            guard unfinishedCommand == nil, applyQueue.isAtEndOfPortion else { return }
             deliver(applyQueue.finishPortion())
             let answers = appliedChanges
             appliedChanges = []
@@ -19,7 +22,7 @@ extension Member {
         }
     }
 
-    private func apply(_ entry: Entry) {
+    private func apply(_ entry: Entry, _ budget: inout Budget) {
         invariant(
             entry.index == appliedIndex + 1,
             "cannot apply entry \(entry.index): applied index is \(appliedIndex)"
@@ -31,7 +34,7 @@ extension Member {
         appliedIndex = entry.index
         logCompaction.note(entry)
         switch entry.kind {
-        case .normal: applyCommand(entry)
+        case .normal: applyCommand(entry, &budget)
         case .confChange: applyChange(entry)
         case .confChangeV2:
             fatalError("entry \(entry.index) is a ConfChangeV2, which no member proposes")
@@ -42,15 +45,12 @@ extension Member {
         )
     }
 
-    private func applyCommand(_ entry: Entry) {
+    private func applyCommand(_ entry: Entry, _ budget: inout Budget) {
         // An own proposal is at hand in its decoded form.
         if let id = EntryCommand.requestID(in: entry.data),
             let waiter = waiters.take(id, data: entry.data), let request = waiter.request
         {
-            let result = apply(request, at: entry)
-            let applied = result.map(Waiters.Applied.response)
-            guard needsSpaceAlarm(after: result) else { return waiter.reply(applied) }
-            return raiseSpaceAlarm { waiter.reply(applied) }
+            return begin(request, at: entry, for: waiter, &budget)
         }
         let command = EntryCommand(decoding: entry.data)
         switch command {
@@ -60,8 +60,7 @@ extension Member {
                 repeatReadRoundForNewTerm()
                 leases.promoteIfLeader()
             }
-        case .request(let request):
-            if needsSpaceAlarm(after: apply(request, at: entry)) { raiseSpaceAlarm {} }
+        case .request(let request): begin(request, at: entry, for: nil, &budget)
         case .setAttributes(let attributes, let member, _):
             setAttributes(attributes, of: member, at: entry)
         case .setClusterVersion(let version, _):
@@ -77,10 +76,80 @@ extension Member {
         }
     }
 
-    private func apply(
+    /// A request that is being applied to the keyspace.
+    struct Command {
+        let request: InternalRaftRequest
+        let index: LogIndex
+        let waiter: Waiters.Waiter?
+        /// Measured before the write, which would otherwise be counted twice.
+        let fitsQuota: Bool
+    }
+
+    private func begin(
         _ request: InternalRaftRequest,
-        at entry: Entry
-    ) -> Result<ApplyResponse, EtcdError> {
+        at entry: Entry,
+        for waiter: Waiters.Waiter?,
+        _ budget: inout Budget
+    ) {
+        if applyToCluster(request, at: entry) {
+            waiter?.reply(.success(.response(.none)))
+            return
+        }
+        applyObserver?.willApply()
+        let fitsQuota = quota.allows(request, size: spaceTaken)
+        let command = Command(
+            request: request,
+            index: entry.index,
+            waiter: waiter,
+            fitsQuota: fitsQuota
+        )
+        run(command, &budget) { work in
+            keyspace.begin(
+                request,
+                index: entry.index.rawValue,
+                term: entry.term.rawValue,
+                needsResponse: waiter != nil,
+                work: &work
+            )
+        }
+    }
+
+    /// Runs one slice of a command. One that does not finish has spent the turn's budget.
+    private func run(_ command: Command, _ budget: inout Budget, _ slice: (inout Int) -> Outcome?) {
+        var work = configuration.limits.keysPerTurn
+        let outcome = slice(&work)
+        budget.spend(keys: configuration.limits.keysPerTurn - work)
+        guard let outcome else {
+            unfinishedCommand = command
+            appliedIndex = command.index - 1
+            output.earlyChanges = keyspace.takeEarlyChanges()
+            return
+        }
+        unfinishedCommand = nil
+        appliedIndex = command.index
+        let result = finish(command, outcome)
+        let applied = result.map(Waiters.Applied.response)
+        if needsSpaceAlarm(after: result) {
+            raiseSpaceAlarm { command.waiter?.reply(applied) }
+        } else {
+            command.waiter?.reply(applied)
+        }
+    }
+
+    private func finish(_ command: Command, _ outcome: Outcome) -> Result<ApplyResponse, EtcdError>
+    {
+        applyObserver?.didApply(command.request, outcome.result)
+        if !outcome.changes.isEmpty { output.changes.append(outcome.changes) }
+        guard case .success(let response) = outcome.result else { return outcome.result }
+        leases.applied(command.request)
+        if case .auth = response { tokens.applied(command.request, index: command.index.rawValue) }
+        // The write stands, since others may have room for it; its client learns that there is
+        // none left here.
+        return command.fitsQuota ? outcome.result : .failure(.noSpace)
+    }
+
+    /// Applies a request about members or versions; false if it is another.
+    private func applyToCluster(_ request: InternalRaftRequest, at entry: Entry) -> Bool {
         if request.hasClusterMemberAttrSet {
             let change = request.clusterMemberAttrSet
             let attributes = MemberAttributes(
@@ -88,7 +157,7 @@ extension Member {
                 clientURLs: change.memberAttributes.clientUrls
             )
             setAttributes(attributes, of: MemberID(rawValue: change.memberID), at: entry)
-            return .success(.none)
+            return true
         }
         if request.hasClusterVersionSet {
             guard let version = ServerVersion(request.clusterVersionSet.ver) else {
@@ -97,35 +166,18 @@ extension Member {
                     metadata: ["version": "\(request.clusterVersionSet.ver)"]
                 )
                 keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
-                return .success(.none)
+                return true
             }
             setClusterVersion(version, at: entry)
-            return .success(.none)
+            return true
         }
         if request.hasDowngradeInfoSet {
             let change = request.downgradeInfoSet
             membership.setDowngrade(Downgrade(isEnabled: change.enabled, target: change.ver))
             write(membership.writesForDowngrade(), at: entry)
-            return .success(.none)
+            return true
         }
-        // Measured before the write, which would otherwise be counted twice.
-        let fitsQuota = quota.allows(request, size: spaceTaken)
-        let outcome = keyspace.apply(
-            request,
-            index: entry.index.rawValue,
-            term: entry.term.rawValue
-        )
-        if !outcome.changes.isEmpty { output.changes.append(outcome.changes) }
-        if case .success = outcome.result { leases.applied(request) }
-        if case .success(.auth) = outcome.result {
-            tokens.applied(request, index: entry.index.rawValue)
-        }
-        // The write stands, since others may have room for it; its client learns that there is
-        // none left here.
-        if case .success = outcome.result, !fitsQuota {
-            return .failure(.noSpace)
-        }
-        return outcome.result
+        return false
     }
 
     func write(_ writes: [BucketWrite], at entry: Entry) {

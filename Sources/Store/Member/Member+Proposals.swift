@@ -67,7 +67,7 @@ extension Member {
     private var overload: EtcdError? {
         let unapplied = raftStatus.commit.rawValue - appliedIndex.rawValue
         if unapplied > configuration.limits.unappliedEntries { return .tooManyRequests }
-        let pending = proposals.byteCount + keyspace.pendingBytes
+        let pending = proposals.byteCount + keyspace.backlogBytes
         return pending > configuration.limits.pendingBytes ? .tooManyRequests : nil
     }
 

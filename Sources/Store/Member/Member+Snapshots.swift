@@ -49,6 +49,7 @@ extension Member {
     /// Fails all pending requests before the member is reopened. Proposals may still be applied.
     package func abandon() {
         for waiter in waiters.takeAll() { fail(waiter, with: .timeout) }
+        if let waiter = unfinishedCommand?.waiter { fail(waiter, with: .timeout) }
         for reader in reads.takeAll() { fail(reader, with: .leaderChanged) }
         leases.abandon()
     }

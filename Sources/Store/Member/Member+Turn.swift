@@ -105,19 +105,25 @@ extension Member {
 struct Budget {
     private var entries: Int
     private var bytes: Int
+    private var keys: Int
 
     init(_ limits: MemberConfiguration.Limits) {
         entries = limits.entriesPerTurn
         bytes = limits.bytesPerTurn
+        keys = limits.keysPerTurn
     }
 
     var isSpent: Bool {
-        entries <= 0 || bytes <= 0
+        entries <= 0 || bytes <= 0 || keys <= 0
     }
 
     /// Going round costs, too: an answer may make its receiver ask again at once.
     mutating func spendRound() {
         entries -= 1
+    }
+
+    mutating func spend(keys count: Int) {
+        keys -= count
     }
 
     mutating func spend(_ entry: Entry) {

@@ -32,6 +32,9 @@ package final class Member {
     /// A commit index held back has waited for a tick: it goes to the log in the next turn.
     var commitWaited = false
     var applyQueue = ApplyQueue()
+    /// The entry after `appliedIndex`, if it is too large for one turn and has been begun.
+    var unfinishedCommand: Command?
+    package var applyObserver: (any ApplyObserver)?
     /// The last entry applied to the keyspace.
     package internal(set) var appliedIndex: LogIndex
     package internal(set) var membership: Membership

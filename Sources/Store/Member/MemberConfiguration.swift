@@ -89,6 +89,8 @@ package struct MemberConfiguration: Sendable {
         package var entriesPerTurn = 1_000
         /// Bytes of entries applied in one turn of the loop.
         package var bytesPerTurn = 4 << 20
+        /// Keys that entries may compare, read or delete in one turn; one entry gets as many.
+        package var keysPerTurn = 2_000
         /// Operations after which a batch goes to the backend before its time.
         package var operationsPerBatch = 10_000
 

@@ -162,6 +162,7 @@ package final class Machine {
         configuration.catchUpBytes = options.catchUpBytes
         configuration.laggardBytes = options.laggardBytes
         configuration.limits.entriesPerTurn = options.entriesPerTurn
+        configuration.limits.keysPerTurn = options.entriesPerTurn
         configuration.limits.pendingBytes = options.pendingBytes
         configuration.quotaBackendBytes = options.quotaBytes
         configuration.preVote = options.preVote

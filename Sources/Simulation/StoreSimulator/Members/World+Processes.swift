@@ -190,7 +190,7 @@ extension World {
         machine.isBackendDue = false
         check(member, index, appliedBefore: before)
         report(chronicle.check(turn.changes, of: machine.name))
-        publish(turn.changes, member, index)
+        publish(turn, member, index)
         if let log = turn.log {
             stage.note(.write, index, log.number, UInt64(log.batch.entries.count)) {
                 "writes \(log.batch)"

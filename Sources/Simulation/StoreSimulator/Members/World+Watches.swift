@@ -57,9 +57,10 @@ extension World {
     }
 
     /// The member has applied transactions.
-    func publish(_ transactions: [[Change]], _ member: Member, _ index: Int) {
+    func publish(_ turn: Turn, _ member: Member, _ index: Int) {
         guard let post = machines[index].watches else { return }
-        post.hub.publish(transactions, member.keyspace)
+        post.hub.publish(turn.changes, member.keyspace)
+        post.hub.prepare(turn.earlyChanges, member.keyspace)
         sendReplies(index)
     }
 

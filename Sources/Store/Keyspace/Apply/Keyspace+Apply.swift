@@ -5,16 +5,85 @@ extension Keyspace {
     /// Applies the command of an entry. The outcome is the same on every member, whatever the
     /// command holds; one that fails changes nothing.
     package func apply(_ request: InternalRaftRequest, index: UInt64, term: UInt64) -> Outcome {
+        var work = Int.max
+        guard let outcome = begin(request, index: index, term: term, work: &work) else {
+            fatalError("entry \(index) did not finish without a limit")
+        }
+        return outcome
+    }
+
+    /// Like `apply`, but returns nil when `work` is used up first; `resume` then continues. Until
+    /// it has finished, reads see the state before the entry, and no batch is sealed.
+    ///
+    /// - Parameters:
+    ///   - needsResponse: If false, the response leaves out ranges and deleted values.
+    ///   - work: About how many keys may be handled; reduced by those that were.
+    package func begin(
+        _ request: InternalRaftRequest,
+        index: UInt64,
+        term: UInt64,
+        needsResponse: Bool = true,
+        work: inout Int
+    ) -> Outcome? {
         advance(to: index, term: term)
         var transaction = Transaction(base: revision)
         do throws(EtcdError) {
-            let response = try perform(request, &transaction)
-            revision = transaction.current
-            return Outcome(.success(response), changes: transaction.changes)
+            if let refusal = refusal(of: request) { throw refusal }
+            try authorize(request)
+            guard let command = try slicedCommand(request, needsResponse) else {
+                let response = try perform(request, &transaction)
+                return finish(transaction, response)
+            }
+            unfinished = UnfinishedEntry(command, transaction, openBytes: pending.open.byteCount)
         } catch {
-            rollBack(transaction)
             return Outcome(.failure(error))
         }
+        return resume(work: &work)
+    }
+
+    /// Continues the entry for which `begin` returned nil.
+    package func resume(work: inout Int) -> Outcome? {
+        guard let entry = unfinished else { fatalError("no entry is being applied") }
+        do throws(EtcdError) {
+            let response = try entry.command.step(self, &entry.transaction, work: &work)
+            if response == nil || hasPartialWrites {
+                pending.excuse(pending.open.byteCount - entry.openBytes)
+            }
+            hasPartialWrites = response == nil && !entry.transaction.changes.isEmpty
+            guard let response else { return nil }
+            unfinished = nil
+            return finish(entry.transaction, response)
+        } catch {
+            rollBack(entry.transaction)
+            hasPartialWrites = false
+            unfinished = nil
+            return Outcome(.failure(error))
+        }
+    }
+
+    /// The changes of the unfinished entry since the last call, as far as they are certain. Its
+    /// outcome will have them again.
+    package func takeEarlyChanges() -> [Change] {
+        guard let entry = unfinished, !entry.command.mayRollBack else { return [] }
+        defer { entry.reportedChanges = entry.transaction.changes.count }
+        return entry.transaction.changes.dropFirst(entry.reportedChanges).map { $0 }
+    }
+
+    private func finish(_ transaction: Transaction, _ response: ApplyResponse) -> Outcome {
+        revision = transaction.current
+        return Outcome(.success(response), changes: transaction.changes)
+    }
+
+    private func slicedCommand(
+        _ request: InternalRaftRequest,
+        _ needsResponse: Bool
+    ) throws(EtcdError) -> (any SlicedCommand)? {
+        if request.hasPut { return nil }
+        if request.hasTxn { return TxnExecution(request.txn, self, needsResponse: needsResponse) }
+        if request.hasDeleteRange {
+            return RangeDeletion(request.deleteRange, self, needsResponse: needsResponse)
+        }
+        return request.hasLeaseRevoke ? try LeaseRevocation(request.leaseRevoke, self) : nil
     }
 
     /// Undoes what a transaction did before it failed. What can be checked is checked before, so
@@ -38,19 +107,16 @@ extension Keyspace {
         pending.removeLast(transaction.changes.count)
     }
 
+    /// The commands that are not sliced. One that fails has changed nothing.
     private func perform(
         _ request: InternalRaftRequest,
         _ transaction: inout Transaction
     ) throws(EtcdError) -> ApplyResponse {
-        if let refusal = refusal(of: request) { throw refusal }
-        try authorize(request)
         if request.hasRange { return .range(try range(request.range)) }
         if request.hasPut {
             try checkLease(request.put)
             return .put(try put(request.put, &transaction))
         }
-        if request.hasDeleteRange { return .deleteRange(delete(request.deleteRange, &transaction)) }
-        if request.hasTxn { return .txn(try perform(request.txn, &transaction)) }
         if request.hasCompaction {
             try schedule(compactionAt: request.compaction.revision)
             var response = CompactionResponse()
@@ -59,9 +125,6 @@ extension Keyspace {
         }
         if request.hasAlarm { return .alarm(perform(request.alarm)) }
         if request.hasLeaseGrant { return .leaseGrant(try grant(request.leaseGrant)) }
-        if request.hasLeaseRevoke {
-            return .leaseRevoke(try revoke(request.leaseRevoke, &transaction))
-        }
         if request.hasLeaseCheckpoint {
             return .leaseCheckpoint(checkpoint(request.leaseCheckpoint))
         }
@@ -115,21 +178,6 @@ extension Keyspace {
             version: history.version,
             lease: lease
         )
-    }
-
-    func delete(
-        _ request: DeleteRangeRequest,
-        _ transaction: inout Transaction
-    ) -> DeleteRangeResponse {
-        counters.deletes += 1
-        let range = KeyRange(key: request.key, rangeEnd: request.rangeEnd)
-        let versions = index.versions(range, at: transaction.current)
-        var response = DeleteRangeResponse()
-        if request.prevKv { response.prevKvs = versions.map { record($0.revision).keyValue } }
-        for version in versions { delete(version.key, &transaction) }
-        response.deleted = Int64(versions.count)
-        response.header.revision = transaction.current
-        return response
     }
 
     /// Deletes a key that exists.

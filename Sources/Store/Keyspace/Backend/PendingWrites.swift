@@ -9,6 +9,10 @@ struct PendingWrites: Sendable {
     /// The last batch that the reader sees.
     private(set) var committedNumber: UInt64 = 0
 
+    /// The size of the largest sliced entry that is pending, and the batch that holds it.
+    private(set) var excusedBytes = 0
+    private var excusedBatch: UInt64 = 0
+
     var byteCount: Int { sealed.reduce(open.byteCount) { $0 + $1.byteCount } }
 
     /// What a row or a write costs besides its bytes.
@@ -19,12 +23,18 @@ struct PendingWrites: Sendable {
         open.byteCount += value.count + PendingWrites.overhead
     }
 
+    /// Notes the size of a sliced entry in the open batch.
+    mutating func excuse(_ bytes: Int) {
+        if bytes > excusedBytes { (excusedBytes, excusedBatch) = (bytes, open.number) }
+    }
+
     /// Takes back the last records.
     mutating func removeLast(_ number: Int) {
         for record in open.records.suffix(number) {
             open.byteCount -= record.value.count + PendingWrites.overhead
         }
         open.records.removeLast(number)
+        excusedBytes = min(excusedBytes, byteCount)
     }
 
     mutating func write(_ bucket: Bucket, _ key: [UInt8], _ value: [UInt8]?) {
@@ -92,6 +102,7 @@ struct PendingWrites: Sendable {
             fatalError("batch \(number) was reported committed, but is still open")
         }
         sealed.removeAll { $0.number <= number }
+        if excusedBatch <= number { excusedBytes = 0 }
         committedNumber = max(committedNumber, number)
     }
 }

@@ -25,24 +25,6 @@ extension Keyspace {
         return response
     }
 
-    /// Ends a lease: its keys are deleted in byte order, so that all members number the deletions
-    /// alike, and its row goes with them in the same batch.
-    func revoke(
-        _ request: LeaseRevokeRequest,
-        _ transaction: inout Transaction
-    ) throws(EtcdError) -> LeaseRevokeResponse {
-        let id = LeaseID(request.id)
-        guard let lease = leases[id] else { throw .leaseNotFound }
-        for key in lease.sortedKeys { delete(key[...], &transaction) }
-        counters.deletes += lease.keys.count
-        counters.leasesRevoked += 1
-        leases.remove(id)
-        pending.write(.lease, id.rowKey, nil)
-        var response = LeaseRevokeResponse()
-        response.header.revision = transaction.current
-        return response
-    }
-
     /// Notes how much time is left of leases; those that have ended meanwhile do not count.
     func checkpoint(_ request: LeaseCheckpointRequest) -> LeaseCheckpointResponse {
         for point in request.checkpoints {

@@ -24,6 +24,8 @@ extension Keyspace {
         var isCut = false
         /// False: enough.
         func take(_ row: RecordKey, _ value: Span<UInt8>) -> Bool {
+            // Rows above the revision belong to an entry that is still being applied.
+            guard row.revision.main <= revision else { return false }
             if budget.isSpent, row.revision.main != last?.revision.main {
                 isCut = true
                 return false

@@ -24,12 +24,18 @@ package struct WatchEvent: Hashable, Sendable {
     /// With what the key was before the event's transaction.
     func withPrevious(in keyspace: Keyspace) -> WatchEvent {
         let before = revision.main - 1
-        guard before >= keyspace.compactRevision, let record = Record(keyValue),
+        guard previous == nil, before >= keyspace.compactRevision, let record = Record(keyValue),
             isDeletion || record.createRevision != record.modRevision,
             let version = keyspace.index.revision(of: record.key.span, at: before)
         else { return self }
         var event = self
         event.previous = keyspace.record(version).bytes
+        return event
+    }
+
+    var withoutPrevious: WatchEvent {
+        var event = self
+        event.previous = nil
         return event
     }
 

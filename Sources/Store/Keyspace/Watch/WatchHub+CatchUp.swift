@@ -1,7 +1,7 @@
 /// What happened before.
 extension WatchHub {
     /// Whether there is something to do for `catchUp`.
-    package var isBehind: Bool { !catchingUp.isEmpty }
+    package var isBehind: Bool { !catchingUp.isEmpty && preparedChanges == 0 }
 
     /// Tells watchers that are behind of one bounded slice of history.
     ///
@@ -17,6 +17,7 @@ extension WatchHub {
                 "keyspace is at revision \(keyspace.revision), but \(revision) was published"
             )
         }
+        guard preparedChanges == 0 else { return }
         endCompacted(keyspace)
         guard let first = nextPosition() else { return }
         let budget = HistoryBudget(rows: limits.sliceRows)

@@ -7,20 +7,40 @@ extension WatchHub {
     ///   - transactions: What each did, in order; nothing for one that changed nothing.
     ///   - keyspace: After them, or later.
     package func publish(_ transactions: [[Change]], _ keyspace: Keyspace) {
+        guard transactions.contains(where: { !$0.isEmpty }) else { return }
         for changes in transactions {
             guard let main = changes.first?.revision.main else { continue }
             guard main == revision + 1 else {
                 fatalError("revision \(main) is published after \(revision)")
             }
             revision = main
+            let unprepared = changes.dropFirst(preparedChanges)
+            preparedChanges = 0
             guard watcherCount > 0 else { continue }
-            for change in changes { note(change) }
+            for change in unprepared { note(change) }
         }
         for set in concerned {
             while sendNextBatch(of: set, keyspace) {}
             set.clearEvents()
         }
         concerned.removeAll(keepingCapacity: true)
+        runPostponedRequests()
+    }
+
+    /// Collects the events of the next transaction while it is being applied, so that publishing a
+    /// large one takes little time. New watches, which would miss them, wait until then.
+    package func prepare(_ changes: [Change], _ keyspace: Keyspace) {
+        preparedChanges += changes.count
+        guard watcherCount > 0 else { return }
+        for change in changes {
+            // Also for watchers that are stalled now, which may be synced again by then.
+            visitSets(of: change) { set, event in
+                if set.events.isEmpty {
+                    set.preparesPrevious = set.synced.contains { $0.options.contains(.previous) }
+                }
+                note(set.preparesPrevious ? event().withPrevious(in: keyspace) : event(), for: set)
+            }
+        }
     }
 
     /// Gives each synced watcher one reply, so that watchers with equal options share its events.
@@ -53,16 +73,24 @@ extension WatchHub {
     }
 
     private func note(_ change: Change) {
+        visitSets(of: change) { set, event in
+            if !set.synced.isEmpty { note(event(), for: set) }
+        }
+    }
+
+    /// The event is made only if it is asked for, and only once.
+    private func visitSets(of change: Change, _ body: (WatcherSet, () -> WatchEvent) -> Void) {
         guard let key = Record(change.record)?.key else {
             fatalError("cannot decode the change at revision \(change.revision)")
         }
         let row = RecordKey(change.revision, isTombstone: change.isTombstone)
         var event: WatchEvent?
         index.visit(key.span) { set in
-            guard !set.synced.isEmpty else { return }
-            let known = event ?? WatchEvent(row, record: change.record)
-            event = known
-            note(known, for: set)
+            body(set) {
+                let known = event ?? WatchEvent(row, record: change.record)
+                event = known
+                return known
+            }
         }
     }
 
@@ -89,6 +117,10 @@ extension WatchHub {
         let known = revision
         revision = keyspace.revision
         sweep = 0
+        for set in concerned { set.clearEvents() }
+        concerned = []
+        preparedChanges = 0
+        defer { runPostponedRequests() }
         let all = streams.values.flatMap(\.watchers.values)
         // In the order of their numbers, so that equal histories give equal replies.
         for watcher in all.sorted(by: { ($0.stream.id, $0.id) < ($1.stream.id, $1.id) }) {

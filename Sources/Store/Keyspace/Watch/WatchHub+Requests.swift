@@ -5,6 +5,9 @@ extension WatchHub {
     /// - Parameter denial: Why the client may not read these keys; nil if it may.
     package func create(_ request: Watch, on id: WatchStreamID, denial: String? = nil) {
         guard let stream = streams[id] else { return }
+        guard preparedChanges == 0 else {
+            return postpone(on: stream) { $0.create(request, on: id, denial: denial) }
+        }
         func refuse(_ reason: String) {
             reply(stream, WatchReply.noWatch, revision: revision, .refused(reason))
         }
@@ -28,8 +31,9 @@ extension WatchHub {
 
     /// Ends a watch; one that does not exist is passed over.
     package func cancel(_ watch: Int64, on id: WatchStreamID) {
-        guard let stream = streams[id], let watcher = stream.watchers.removeValue(forKey: watch)
-        else { return }
+        guard let stream = streams[id] else { return }
+        if stream.hasPostponedRequests { return postpone(on: stream) { $0.cancel(watch, on: id) } }
+        guard let watcher = stream.watchers.removeValue(forKey: watch) else { return }
         leave(watcher)
         reply(stream, watch, revision: revision, .canceled)
     }
@@ -37,7 +41,11 @@ extension WatchHub {
     /// Says up to which revision all of a stream's watches have been told everything. If that is
     /// not one and the same revision, or not all have reached their start, nothing is said.
     package func requestProgress(on id: WatchStreamID) {
-        guard let stream = streams[id], !stream.watchers.isEmpty, hasRoom(stream),
+        guard let stream = streams[id] else { return }
+        if stream.hasPostponedRequests {
+            return postpone(on: stream) { $0.requestProgress(on: id) }
+        }
+        guard !stream.watchers.isEmpty, hasRoom(stream),
             stream.watchers.values.allSatisfy(isUpToDate)
         else { return }
         reply(stream, WatchReply.noWatch, revision: revision, .progress)
@@ -53,6 +61,21 @@ extension WatchHub {
                 reply(stream, watcher.id, revision: revision, .progress)
             }
             watcher.isProgressDue = true
+        }
+    }
+
+    /// Holds a request back until the transaction that is being prepared is published.
+    private func postpone(on stream: WatchStream, _ request: @escaping (WatchHub) -> Void) {
+        stream.hasPostponedRequests = true
+        postponed.append((stream, request))
+    }
+
+    func runPostponedRequests() {
+        let requests = postponed
+        postponed = []
+        for (stream, request) in requests {
+            stream.hasPostponedRequests = false
+            request(self)
         }
     }
 

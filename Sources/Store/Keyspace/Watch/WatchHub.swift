@@ -34,6 +34,10 @@ package final class WatchHub {
     var sweep: Int64 = 0
     /// The sets of watchers that the transactions or the slice at hand concern.
     var concerned: [WatcherSet] = []
+    /// How many changes of the next transaction are noted in those sets already; see `prepare`.
+    var preparedChanges = 0
+    /// Requests that wait for that transaction, in order.
+    var postponed: [(stream: WatchStream, request: (WatchHub) -> Void)] = []
     var eventsNumber: UInt64 = 0
     private(set) var eventCount = 0
     private var replies: [WatchReply] = []
@@ -94,7 +98,7 @@ package final class WatchHub {
 
     /// Whether so much waits for a stream's client that it should be asked for nothing more.
     package func isFull(_ id: WatchStreamID) -> Bool {
-        streams[id].map { !hasRoom($0) } ?? false
+        streams[id].map { !hasRoom($0) || $0.hasPostponedRequests } ?? false
     }
 
     private var room: Int {

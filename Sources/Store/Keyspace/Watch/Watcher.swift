@@ -47,6 +47,7 @@ final class WatchStream {
     var watchers: [Int64: Watcher] = [:]
     private var nextID: Int64 = 0
     var queuedBytes = 0
+    var hasPostponedRequests = false
     /// The number of the last events that it was sent.
     var lastEventsNumber: UInt64?
     /// Those that wait for room, among them some that are gone.

@@ -7,6 +7,8 @@ final class WatcherSet {
     private(set) var catchingUp: [Watcher] = []
     /// What the transactions, or the slice of history, at hand did to its keys.
     private(set) var events: [WatchEvent] = []
+    /// Whether the events of a transaction that is being prepared get their previous values.
+    var preparesPrevious = false
     private var selections: [(Selection, WatchEvents?)] = []
 
     /// What some of its watchers are to be given.
@@ -78,7 +80,8 @@ final class WatcherSet {
         var size = 0
         for event in events[key.first...] where key.content.admits(event) {
             if size >= mostBytes, event.revision.main != list.last?.revision.main { break }
-            let told = key.content.contains(.previous) ? event.withPrevious(in: keyspace) : event
+            let wantsPrevious = key.content.contains(.previous)
+            let told = wantsPrevious ? event.withPrevious(in: keyspace) : event.withoutPrevious
             list.append(told)
             size += told.size
         }

@@ -48,11 +48,23 @@ final class LeaseManager {
     func renew(_ id: LeaseID, reply: @escaping (Member.Renewal) -> Void) {
         confirmLeadership { [weak self] isLeader in
             guard let self, isLeader else { return reply(.notPrimary) }
+            if outlivesCommittedEntries(id) { return finishRenewal(id, reply) }
             awaitApplied { [weak self] error in
                 if let error { return reply(.failed(error)) }
                 self?.finishRenewal(id, reply)
             }
         }
+    }
+
+    /// Whether a lease exists and no committed entry will revoke it. Its renewal then need not wait
+    /// for those entries, of which a large one takes seconds to apply.
+    private func outlivesCommittedEntries(_ id: LeaseID) -> Bool {
+        guard isPrimary, member.keyspace.lease(id) != nil else { return false }
+        let (first, end) = (member.appliedIndex + 1, member.committedIndex + 1)
+        guard first < end else { return true }
+        // An entry that is not in the log yet may be a revocation.
+        guard let entries = try? member.log.entries(from: first, to: end) else { return false }
+        return !entries.contains { EntryCommand.revokedLease(in: $0.data) == id.rawValue }
     }
 
     private func finishRenewal(_ id: LeaseID, _ reply: @escaping (Member.Renewal) -> Void) {

@@ -21,6 +21,9 @@ package struct Turn {
     /// What the entries applied in this turn did to keys, one transaction after the other: for
     /// those who watch.
     package var changes: [[Change]] = []
+    /// What a large entry that follows those has done so far, since the last turn. `changes` will
+    /// have all of it again when the entry is applied.
+    package var earlyChanges: [Change] = []
     /// Members, their URLs or the removed ids changed: the transport compares `membership` with the
     /// peers that it has.
     package var membershipChanged = false

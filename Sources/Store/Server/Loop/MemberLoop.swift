@@ -27,6 +27,8 @@ final class MemberLoop {
     var onReady: (() -> Void)?
     /// Told of what each turn did to keys, before reads of that turn and before anything is sent.
     var onChanges: (([[Change]]) -> Void)?
+    /// Told of `Turn.earlyChanges`, after those.
+    var onEarlyChanges: (([Change]) -> Void)?
     /// Told when the member was opened anew: its keyspace is another one.
     var onReopened: (() -> Void)?
 
@@ -308,6 +310,7 @@ final class MemberLoop {
             if member.appliedIndex > applied, start.secondsAgo > 0.1 { slowApplies += 1 }
             if let index = turn.lostUpTo { return fail(.lostEntries(upTo: index)) }
             if !turn.changes.isEmpty { onChanges?(turn.changes) }
+            if !turn.earlyChanges.isEmpty { onEarlyChanges?(turn.earlyChanges) }
             if turn.membershipChanged {
                 transport.update(member.membership)
                 // An only voter may campaign now and need not wait for a tick.

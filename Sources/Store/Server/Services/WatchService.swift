@@ -28,6 +28,7 @@ final class WatchService {
             mostBytes: maxRequestBytes
         )
         calls.loop.onChanges = { [weak self] in self?.publish($0) }
+        calls.loop.onEarlyChanges = { [weak self] in self?.prepare($0) }
         calls.loop.onReopened = { [weak self] in self?.restore() }
     }
 
@@ -47,6 +48,10 @@ final class WatchService {
     private func publish(_ transactions: [[Change]]) {
         hub.publish(transactions, calls.member.keyspace)
         send()
+    }
+
+    private func prepare(_ changes: [Change]) {
+        hub.prepare(changes, calls.member.keyspace)
     }
 
     private func restore() {

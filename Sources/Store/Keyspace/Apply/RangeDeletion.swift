@@ -1,0 +1,50 @@
+internal import EtcdProto
+
+/// Deletes the keys of a range in key order, alone or as part of a transaction.
+final class RangeDeletion: SlicedCommand {
+    private var rest: KeyRange?
+    private let returnsValues: Bool
+    private var response = DeleteRangeResponse()
+
+    /// Keys per look at the index. Large values use up the work before many keys do.
+    private static let keysPerRound = 128
+
+    init(_ request: DeleteRangeRequest, _ keyspace: Keyspace, needsResponse: Bool) {
+        keyspace.counters.deletes += 1
+        rest = KeyRange(key: request.key, rangeEnd: request.rangeEnd)
+        returnsValues = request.prevKv && needsResponse
+    }
+
+    func step(
+        _ keyspace: Keyspace,
+        _ transaction: inout Transaction,
+        work: inout Int
+    ) -> ApplyResponse? {
+        delete(keyspace, &transaction, work: &work).map(ApplyResponse.deleteRange)
+    }
+
+    func delete(
+        _ keyspace: Keyspace,
+        _ transaction: inout Transaction,
+        work: inout Int
+    ) -> DeleteRangeResponse? {
+        while let range = rest {
+            guard work > 0 else { return nil }
+            let limit = min(work, Self.keysPerRound)
+            let versions = keyspace.index.versions(range, at: transaction.current, limit: limit)
+            for version in versions {
+                if returnsValues {
+                    let record = keyspace.record(version.revision)
+                    response.prevKvs.append(record.keyValue)
+                    work -= record.bytes.count / bytesPerKeyOfWork
+                }
+                keyspace.delete(version.key, &transaction)
+            }
+            work -= versions.count
+            response.deleted += Int64(versions.count)
+            rest = versions.count == limit ? range.after(versions[limit - 1].key) : nil
+        }
+        response.header.revision = transaction.current
+        return response
+    }
+}

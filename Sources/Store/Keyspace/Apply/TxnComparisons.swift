@@ -1,0 +1,143 @@
+internal import EtcdProto
+internal import FoundationEssentials
+
+/// Which branch of a transaction is taken, and of those nested in that branch.
+struct TxnChoice {
+    let succeeded: Bool
+    /// Of the nested transactions, in their order.
+    let nested: [TxnChoice]
+}
+
+/// Evaluates the comparisons of a transaction in slices. All of them, those of nested transactions
+/// too, look at the keyspace's revision before it.
+struct TxnComparisons {
+    /// In the order of evaluation. Each slice starts from the top and passes over these.
+    private var results: [Bool] = []
+    private var position = 0
+    /// What is left of the comparison that was interrupted.
+    private var rest: KeyRange?
+    private var hasFoundKey = false
+
+    /// Returns nil when `work` is used up first.
+    mutating func choose(_ request: TxnRequest, _ keyspace: Keyspace, work: inout Int) -> TxnChoice?
+    {
+        position = 0
+        return chooseBranch(request, keyspace, &work)
+    }
+
+    private mutating func chooseBranch(
+        _ request: TxnRequest,
+        _ keyspace: Keyspace,
+        _ work: inout Int
+    ) -> TxnChoice? {
+        var succeeded = true
+        for compare in request.compare where succeeded {
+            if position == results.count {
+                guard let result = evaluate(compare, keyspace, &work) else { return nil }
+                results.append(result)
+            }
+            succeeded = results[position]
+            position += 1
+        }
+        var nested: [TxnChoice] = []
+        for operation in request.branch(succeeded) {
+            guard case .requestTxn(let txn) = operation.request else { continue }
+            guard let choice = chooseBranch(txn, keyspace, &work) else { return nil }
+            nested.append(choice)
+        }
+        return TxnChoice(succeeded: succeeded, nested: nested)
+    }
+
+    private mutating func evaluate(
+        _ compare: Compare,
+        _ keyspace: Keyspace,
+        _ work: inout Int
+    ) -> Bool? {
+        if rest == nil {
+            keyspace.counters.ranges += 1
+            hasFoundKey = false
+        }
+        var (holds, found) = (true, hasFoundKey)
+        let range = rest ?? KeyRange(key: compare.key, rangeEnd: compare.rangeEnd)
+        let next = keyspace.index.consume(range) { history in
+            guard holds, work > 0 else { return false }
+            work -= 1
+            guard let state = CompareState(history, compare.target, keyspace) else { return true }
+            work -= state.value.count / bytesPerKeyOfWork
+            found = true
+            holds = compare.holds(for: state)
+            return true
+        }
+        rest = holds ? next : nil
+        hasFoundKey = found
+        guard rest == nil else { return nil }
+        if found { return holds }
+        // A value that does not exist cannot be told from an empty one, so it never compares.
+        return compare.target == .value ? false : compare.holds(for: CompareState())
+    }
+}
+
+/// The properties of a key that a transaction can compare; zero for a key that does not exist.
+private struct CompareState {
+    var version: Int64 = 0
+    var createRevision: Int64 = 0
+    var modRevision: Int64 = 0
+    var lease: Int64 = 0
+    var value: ArraySlice<UInt8> = []
+}
+
+extension CompareState {
+    /// Nil if the key does not exist. The record is read only for what the index does not know.
+    init?(_ history: KeyHistory, _ target: Compare.CompareTarget, _ keyspace: Keyspace) {
+        guard let revision = history.revision(at: keyspace.revision) else { return nil }
+        self.init(
+            version: history.version,
+            createRevision: history.createRevision,
+            modRevision: revision.main
+        )
+        // An entry that is still being applied may have changed the key.
+        let isNewest = revision == history.modified.revision
+        guard target == .value || target == .lease || !isNewest else { return }
+        let record = keyspace.record(revision)
+        version = record.version
+        createRevision = record.createRevision
+        lease = record.lease
+        value = record.value
+    }
+}
+
+extension Compare {
+    /// Compares with the operand of the target; an operand of another target counts as zero.
+    fileprivate func holds(for state: CompareState) -> Bool {
+        switch target {
+        case .version: holds(state.version, version)
+        case .create: holds(state.createRevision, createRevision)
+        case .mod: holds(state.modRevision, modRevision)
+        case .lease: holds(state.lease, lease)
+        case .value: holds(state.value, value)
+        // Of a target that no version knows, both sides are equal.
+        case .UNRECOGNIZED: holds(0, 0)
+        }
+    }
+
+    private func holds(_ left: Int64, _ right: Int64) -> Bool {
+        holds(isEqual: left == right, isGreater: left > right)
+    }
+
+    private func holds(_ left: ArraySlice<UInt8>, _ right: Data) -> Bool {
+        holds(
+            isEqual: left.span.isEqual(to: right.span),
+            isGreater: right.span.precedes(left.span)
+        )
+    }
+
+    private func holds(isEqual: Bool, isGreater: Bool) -> Bool {
+        switch result {
+        case .equal: isEqual
+        case .notEqual: !isEqual
+        case .greater: isGreater
+        case .less: !isEqual && !isGreater
+        case .UNRECOGNIZED: true
+        }
+    }
+}

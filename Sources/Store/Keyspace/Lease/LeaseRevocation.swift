@@ -1,0 +1,33 @@
+internal import EtcdProto
+
+/// Ends a lease. Its keys are deleted in byte order, so that all members number the deletions
+/// alike, and its row goes with them in the same batch.
+final class LeaseRevocation: SlicedCommand {
+    private let id: LeaseID
+    private var keys: ArraySlice<[UInt8]>
+
+    init(_ request: LeaseRevokeRequest, _ keyspace: Keyspace) throws(EtcdError) {
+        id = LeaseID(request.id)
+        guard let lease = keyspace.leases[id] else { throw .leaseNotFound }
+        keys = lease.sortedKeys[...]
+        keyspace.counters.deletes += keys.count
+    }
+
+    func step(
+        _ keyspace: Keyspace,
+        _ transaction: inout Transaction,
+        work: inout Int
+    ) -> ApplyResponse? {
+        while work > 0, let key = keys.popFirst() {
+            keyspace.delete(key[...], &transaction)
+            work -= 1
+        }
+        guard keys.isEmpty else { return nil }
+        keyspace.counters.leasesRevoked += 1
+        keyspace.leases.remove(id)
+        keyspace.pending.write(.lease, id.rowKey, nil)
+        var response = LeaseRevokeResponse()
+        response.header.revision = transaction.current
+        return .leaseRevoke(response)
+    }
+}
