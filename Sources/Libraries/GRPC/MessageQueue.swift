@@ -9,6 +9,7 @@ package struct MessageQueue {
         var body: ByteBuffer
         /// The compression flag and the length. Nil if the entry continues the previous one.
         let prefix: Prefix?
+        let charge: ResponseBudget.Charge?
     }
 
     private var first: Entry?
@@ -26,9 +27,9 @@ package struct MessageQueue {
     package mutating func append(_ message: OutgoingMessage, isCompressed: Bool = false) {
         bytes += message.size + 5
         let length = UInt32(truncatingIfNeeded: message.size)
-        append(Entry(body: message.head, prefix: (isCompressed, length)))
+        append(Entry(body: message.head, prefix: (isCompressed, length), charge: message.charge))
         if let tail = message.tail, tail.readableBytes > 0 {
-            append(Entry(body: tail, prefix: nil))
+            append(Entry(body: tail, prefix: nil, charge: message.charge))
         }
     }
 

@@ -4,13 +4,14 @@ package import NIOCore
 package struct OutgoingMessage: Sendable {
     let head: ByteBuffer
     let tail: ByteBuffer?
+    var charge: ResponseBudget.Charge?
 
     package init(_ head: ByteBuffer, tail: ByteBuffer? = nil) {
         self.head = head
         self.tail = tail
     }
 
-    var size: Int { head.readableBytes + (tail?.readableBytes ?? 0) }
+    package var size: Int { head.readableBytes + (tail?.readableBytes ?? 0) }
 
     /// The whole message in one buffer; a copy if it has a tail.
     package var joined: ByteBuffer {

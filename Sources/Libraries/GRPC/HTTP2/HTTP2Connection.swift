@@ -10,6 +10,8 @@ class HTTP2Connection: HTTP2Session {
     /// Answers and acknowledgements that may pile up for a peer that does not read, in frames,
     /// before we stop reading from it.
     private static let maxQueuedFrames = 1000
+    /// How long a connection whose peer keeps up may send before others get the event loop.
+    private static let sendTime = TimeAmount.milliseconds(2)
     /// How long a peer has to take what is left and to notice that we have hung up.
     private static let lingerTime = TimeAmount.seconds(3)
 
@@ -20,6 +22,7 @@ class HTTP2Connection: HTTP2Session {
     private final var isReceiving = false
     private final var isPumping = false
     private final var isFlushQueued = false
+    private final var isResumeScheduled = false
     private final var isReadHeld = false
     private final var hasHungUp = false
     /// Set once nothing more is read: the rest is sent, then the channel closed.
@@ -111,6 +114,7 @@ class HTTP2Connection: HTTP2Session {
         guard let context, !isReceiving, !isPumping else { return }
         isPumping = true
         var hasMore = true
+        var pause: NIODeadline?
         do {
             repeat {
                 var hasWritten = false
@@ -126,7 +130,13 @@ class HTTP2Connection: HTTP2Session {
                 context.flush()
                 // The socket may have taken all of it at once. That the channel is writable again
                 // was told during the flush then, where it could not be heard.
-            } while hasMore && self.context != nil
+                guard hasMore else { break }
+                if let pause, pause < .now() {
+                    resumeLater()
+                    break
+                }
+                pause = pause ?? .now() + Self.sendTime
+            } while self.context != nil
             isPumping = false
         } catch {
             isPumping = false
@@ -139,6 +149,16 @@ class HTTP2Connection: HTTP2Session {
         settled()
         if isReadHeld, !readHeld(context) { context.read() }
         if !isAlive || (wasEnding && !hasMore) { hangUp(context) }
+    }
+
+    /// Not with `execute`: the event loop runs all such tasks before it reads a socket.
+    private func resumeLater() {
+        guard !isResumeScheduled else { return }
+        isResumeScheduled = true
+        eventLoop.assumeIsolated().scheduleTask(in: .microseconds(50)) {
+            self.isResumeScheduled = false
+            self.pump()
+        }
     }
 
     /// Closes our direction and leaves the other to the peer for a while: closing both at once

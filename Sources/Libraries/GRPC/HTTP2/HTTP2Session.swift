@@ -154,6 +154,14 @@ import NIOCore
         _ = unsafe nghttp2_session_resume_data(session, stream)
     }
 
+    /// Lets a response take turns with others, frame by frame. By default, each is sent whole
+    /// before any of a later stream. For servers only.
+    final func interleave(_ stream: Int32) {
+        var priority = nghttp2_extpri(urgency: UInt32(NGHTTP2_EXTPRI_DEFAULT_URGENCY), inc: 1)
+        // A stream that is closed needs nothing.
+        _ = unsafe nghttp2_session_change_extpri_stream_priority(session, stream, &priority, 1)
+    }
+
     /// Ends a stream at once with RST_STREAM.
     final func reset(_ stream: Int32, _ code: HTTP2ErrorCode) {
         let none = UInt8(NGHTTP2_FLAG_NONE.rawValue)

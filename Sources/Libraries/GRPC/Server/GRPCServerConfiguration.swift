@@ -19,6 +19,9 @@ package struct GRPCServerConfiguration {
     /// Octets of answers that wait for a client to make room; above it, further unary requests of
     /// the connection wait too.
     package var maxUnsentBytes = 16 * 1024 * 1024
+    /// How long a client may take nothing of a response while other calls wait for its
+    /// `ResponseBudget`. The connection is closed after once or twice this time.
+    package var unreadTimeout = TimeAmount.seconds(2)
     package var keepalive = GRPCKeepalive()
     package var limits = GRPCFloodLimits()
 

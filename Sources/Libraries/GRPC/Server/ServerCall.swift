@@ -26,6 +26,12 @@ package class ServerCall {
     /// The end of the answer; set once it is decided, nothing is queued after that.
     final var trailers: HeaderList?
     final var hasSentHeaders = false
+    /// Counts the call's messages, in place of the connection's `unsentBytes`.
+    final var budget: ResponseBudget?
+    /// Whether the client has taken anything since the last check for unread responses.
+    final var hasProgressed = true
+    /// Its frames take turns with those of other calls.
+    final var isInterleaved = false
     /// Responses use the encoding of the request, as in grpc-go.
     final let usesGzip: Bool
     /// Octets of requests counted in the connection's `heldBytes`.

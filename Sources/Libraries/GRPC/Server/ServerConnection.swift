@@ -20,6 +20,7 @@ final class ServerConnection: HTTP2Connection {
     private var liveness: ServerLiveness
     /// Cancelled when the connection stops; a weak reference would slow down every use of `self`.
     private var checkTask: Scheduled<Void>?
+    private var unreadCheck: Scheduled<Void>?
     private var pings: PingPolicy
     private var emptyFrames: TokenBucket
 
@@ -63,9 +64,13 @@ final class ServerConnection: HTTP2Connection {
         deadlines.cancel()
         checkTask?.cancel()
         checkTask = nil
+        unreadCheck?.cancel()
         waiting.removeAll()
         endedWaiting = 0
-        for call in calls.removeAll() { call.cancel() }
+        for call in calls.removeAll() {
+            call.queue.removeAll()
+            call.cancel()
+        }
         heldBytes = 0
         unsentBytes = 0
     }
@@ -192,7 +197,7 @@ final class ServerConnection: HTTP2Connection {
 
     override func streamClosed(_ stream: Int32, slot: Int?, code: UInt32) {
         guard let slot, let call = calls.remove(slot) else { return }
-        unsentBytes -= call.queue.bytes
+        if call.budget == nil { unsentBytes -= call.queue.bytes }
         call.queue.removeAll()
         call.cancel()
         release(call.heldBytes + call.ownSize)
@@ -221,7 +226,8 @@ final class ServerConnection: HTTP2Connection {
         guard let call = calls[slot] else { fatalError("data requested for a closed stream") }
         call.queue.write(count, to: &outbound)
         pings.noteProgress()
-        unsentBytes -= count
+        if call.budget == nil { unsentBytes -= count }
+        call.hasProgressed = true
         call.sent()
     }
 
@@ -261,6 +267,9 @@ final class ServerConnection: HTTP2Connection {
 // MARK: - Answers
 
 extension ServerConnection {
+    /// HTTP/2's default limit for a frame.
+    private static let frameSize = 16 << 10
+
     static let heldTooMuch = GRPCStatus(
         .resourceExhausted,
         "grpc: too much unread data on this connection"
@@ -277,9 +286,37 @@ extension ServerConnection {
 
     func enqueue(_ message: OutgoingMessage, _ call: ServerCall) {
         let compressed = call.usesGzip ? Gzip.compress(message.joined) : nil
-        let body = compressed.map { OutgoingMessage($0) } ?? message
-        unsentBytes += body.size + 5
+        var body = compressed.map { OutgoingMessage($0) } ?? message
+        body.charge = message.charge
+        if let budget = message.charge?.budget {
+            call.budget = budget
+            if unreadCheck == nil { scheduleUnreadCheck() }
+        } else {
+            unsentBytes += body.size + 5
+        }
+        if call.queue.bytes == 0 { call.hasProgressed = true }
         call.queue.append(body, isCompressed: compressed != nil)
+        if call.queue.bytes > Self.frameSize, !call.isInterleaved {
+            call.isInterleaved = true
+            interleave(call.id)
+        }
+    }
+
+    private func scheduleUnreadCheck() {
+        unreadCheck = eventLoop.assumeIsolated().scheduleTask(in: configuration.unreadTimeout) {
+            self.checkUnread()
+        }
+    }
+
+    private func checkUnread() {
+        unreadCheck = nil
+        let unread = calls.all.filter { $0.budget != nil && $0.queue.bytes > 0 }
+        if unread.contains(where: { !$0.hasProgressed && $0.budget?.isWanted == true }) {
+            let reason = "the client leaves responses unread while other calls wait for memory"
+            return cut(.enhanceYourCalm, debug: "unread_responses", because: reason)
+        }
+        for call in unread { call.hasProgressed = false }
+        if !unread.isEmpty { scheduleUnreadCheck() }
     }
 
     func sendHeaders(_ call: ServerCall) {

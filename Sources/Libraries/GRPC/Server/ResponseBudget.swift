@@ -1,0 +1,40 @@
+import Synchronization
+
+/// Counts the bytes of responses that clients have not taken yet, across connections and threads.
+/// The application asks for room before it makes a large response.
+package final class ResponseBudget: Sendable {
+    /// Counts against the budget until its message is sent or dropped.
+    final class Charge: Sendable {
+        let budget: ResponseBudget
+        private let bytes: Int
+
+        fileprivate init(_ bytes: Int, to budget: ResponseBudget) {
+            self.budget = budget
+            self.bytes = bytes
+            budget.used.add(bytes, ordering: .relaxed)
+        }
+
+        deinit { budget.used.subtract(bytes, ordering: .relaxed) }
+    }
+
+    private let limit: Int
+    private let used = Atomic(0)
+    private let wanted = Atomic(false)
+
+    package init(limit: Int) { self.limit = limit }
+
+    package var hasRoom: Bool { used.load(ordering: .relaxed) < limit }
+
+    /// Set while calls wait for room. Connections that do not take their responses are then closed.
+    package var isWanted: Bool {
+        get { wanted.load(ordering: .relaxed) }
+        set { wanted.store(newValue, ordering: .relaxed) }
+    }
+
+    /// The message, counted here. Of one call's messages, either all are counted or none.
+    package func charging(_ message: OutgoingMessage) -> OutgoingMessage {
+        var message = message
+        message.charge = Charge(message.size, to: self)
+        return message
+    }
+}
