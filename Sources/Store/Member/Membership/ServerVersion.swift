@@ -29,6 +29,8 @@ package struct ServerVersion: Hashable, Comparable, Sendable, CustomStringConver
     /// From here on a store says of which version its schema is.
     package static let firstWithSchema = ServerVersion(major: 3, minor: 6)
 
+    package static let firstWithRangeStream = ServerVersion(major: 3, minor: 7)
+
     /// What a cluster version keeps of a server version.
     package var withoutPatch: ServerVersion {
         ServerVersion(major: major, minor: minor)

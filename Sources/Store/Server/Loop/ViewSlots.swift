@@ -12,6 +12,8 @@ final class ViewSlots {
         self.longestLine = longestLine
     }
 
+    var hasFreeSlot: Bool { free > 0 }
+
     /// Runs `job`, now or later; it must `release` in the end. False when the line is too long.
     func take(_ job: @escaping () -> Void) -> Bool {
         guard free == 0 else {

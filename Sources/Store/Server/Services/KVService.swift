@@ -3,6 +3,7 @@ import GRPC
 import Keyspace
 import Member
 import NIOCore
+import SwiftProtobuf
 
 /// `etcdserverpb.KV`: reads from this member's state behind a barrier, writes through the log.
 final class KVService {
@@ -20,6 +21,8 @@ final class KVService {
     func method(_ name: Substring) -> GRPCMethod? {
         switch name {
         case "Range": calls.unary(servedByLearners: { $0.serializable }, range)
+        case "RangeStream" where member.configuration.serverVersion >= .firstWithRangeStream:
+            calls.streaming { RangeStreaming($0, self.calls).start() }
         case "Put": calls.unary(put)
         case "DeleteRange": calls.unary(deleteRange)
         case "Txn": calls.unary(txn)
@@ -39,21 +42,28 @@ final class KVService {
             guard request.rangeEnd.isEmpty else {
                 return self.read(.range(request), call) { reply(.failure($0)) }
             }
-            do throws(EtcdError) {
-                try self.getSingleKey(request, call)
-            } catch {
-                reply(.failure(error))
-            }
+            self.getSingleKey(request, call, reply)
         }
     }
 
-    private func getSingleKey(_ request: RangeRequest, _ call: ServerCall) throws(EtcdError) {
-        let keyspace = member.keyspace
-        let reader = try calls.auth.reader(of: call)
-        try keyspace.authorize(request, by: reader)
-        try keyspace.auth.checkUnchanged(since: reader)
-        let message = try RangeEncoder.get(request, keyspace, header: calls.bareHeader)
-        calls.respond(to: call, encoded: message)
+    private func getSingleKey(
+        _ request: RangeRequest,
+        _ call: ServerCall,
+        _ reply: @escaping ServiceCalls.Reply<RangeResponse>
+    ) {
+        do throws(EtcdError) {
+            let keyspace = member.keyspace
+            let reader = try calls.auth.reader(of: call)
+            try keyspace.authorize(request, by: reader)
+            try keyspace.auth.checkUnchanged(since: reader)
+            let message = try RangeEncoder.get(request, keyspace, header: calls.bareHeader)
+            guard calls.largeResponses.hasRoom(for: message.readableBytes) else {
+                return retryWithRoom(call) { self.getSingleKey(request, call, reply) }
+            }
+            calls.respond(to: call, encoded: message)
+        } catch {
+            reply(.failure(error))
+        }
     }
 
     private func put(
@@ -87,7 +97,7 @@ final class KVService {
         else { return }
         var command = InternalRaftRequest()
         command.deleteRange = request
-        calls.propose(consume command, for: call, reply) { response in
+        calls.propose(consume command, for: call, replying(to: call, reply)) { response in
             guard case .deleteRange(var deletion) = response else { return nil }
             deletion.header = self.calls.header(revision: deletion.header.revision)
             return deletion
@@ -113,18 +123,13 @@ final class KVService {
                     self.read(.transaction(request), call) { reply(.failure($0)) }
                 }
             }
-            return barrier(isNeeded: !request.isSerializable, reply) { () throws(EtcdError) in
-                let reader = try self.calls.auth.reader(of: call)
-                try self.member.keyspace.authorize(request, by: reader)
-                try self.member.keyspace.auth.checkUnchanged(since: reader)
-                var response = try self.member.keyspace.read(request)
-                response.header = self.calls.header(revision: response.header.revision)
-                return response
+            return behindBarrier(isNeeded: !request.isSerializable, reply) {
+                self.readSingleKeys(request, call, reply)
             }
         }
         var command = InternalRaftRequest()
         command.txn = request
-        calls.propose(consume command, for: call, reply) { response in
+        calls.propose(consume command, for: call, replying(to: call, reply)) { response in
             guard case .txn(var txn) = response else { return nil }
             txn.header = self.calls.header(revision: txn.header.revision)
             return txn
@@ -159,6 +164,42 @@ final class KVService {
         RangeReading(request, calls, rangeThreads, call, fail: fail).begin()
     }
 
+    private func readSingleKeys(
+        _ request: TxnRequest,
+        _ call: ServerCall,
+        _ reply: @escaping ServiceCalls.Reply<TxnResponse>
+    ) {
+        do throws(EtcdError) {
+            let reader = try calls.auth.reader(of: call)
+            try member.keyspace.authorize(request, by: reader)
+            try member.keyspace.auth.checkUnchanged(since: reader)
+            var response = try member.keyspace.read(request)
+            response.header = calls.header(revision: response.header.revision)
+            // The reader of ranges waits for room, and counts its response at once.
+            guard response.isLarge else { return reply(.success(response)) }
+            read(.transaction(request), call) { reply(.failure($0)) }
+        } catch {
+            reply(.failure(error))
+        }
+    }
+
+    private func retryWithRoom(_ call: ServerCall, _ read: @escaping () -> Void) {
+        calls.largeResponses.awaitRoom(for: call) { self.calls.loop.perform(read) }
+    }
+
+    /// Like `reply`, but a large response is encoded on another thread.
+    private func replying<Response: KeysResponse & SwiftProtobuf.Message>(
+        to call: ServerCall,
+        _ reply: @escaping ServiceCalls.Reply<Response>
+    ) -> ServiceCalls.Reply<Response> {
+        { [calls] result in
+            guard case .success(let response) = result, response.isLarge else {
+                return reply(result)
+            }
+            calls.respond(to: call, withLarge: response)
+        }
+    }
+
     /// Whether a request is well-formed; if not, it has been answered.
     private func passes<Response>(
         _ check: () throws(EtcdError) -> Void,
@@ -173,16 +214,7 @@ final class KVService {
         }
     }
 
-    /// Reads the local state, if needed once it is certain to hold all that was acknowledged.
-    private func barrier<Response>(
-        isNeeded: Bool,
-        _ reply: @escaping ServiceCalls.Reply<Response>,
-        _ read: @escaping () throws(EtcdError) -> Response
-    ) {
-        behindBarrier(isNeeded: isNeeded, reply) { reply(Result(catching: read)) }
-    }
-
-    /// Runs `body` when that is so; or answers why it cannot be known.
+    /// Runs `body`, if needed once the local state is certain to hold all that was acknowledged.
     private func behindBarrier<Response>(
         isNeeded: Bool,
         _ reply: @escaping ServiceCalls.Reply<Response>,

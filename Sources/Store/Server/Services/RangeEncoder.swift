@@ -33,6 +33,9 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
         return isFinished ? outcome() : nil
     }
 
+    /// The bytes encoded so far.
+    var size: Int { message.bytes.readableBytes }
+
     /// See `RangeRecords.detach`.
     package func detach(from keyspace: Keyspace) -> Bool { records.detach(from: keyspace) }
 

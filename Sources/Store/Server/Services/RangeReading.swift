@@ -78,9 +78,15 @@ final class RangeReading {
                 records,
                 header: transaction?.rangeHeader ?? calls.bareHeader
             )
-            if let outcome = encoder.start(keyspace, bytes: RangeThreads.bytesOnLoop) {
+            // A read that will wait holds its first records meanwhile, so it takes few.
+            let isUnhindered = threads.isIdle && calls.largeResponses.hasRoom
+            let bytes = isUnhindered ? RangeThreads.bytesOnLoop : LargeResponses.threshold
+            if let outcome = encoder.start(keyspace, bytes: bytes) {
+                guard calls.largeResponses.hasRoom(for: encoder.size + (transaction?.size ?? 0))
+                else { return beginWithRoom() }
                 return respond(outcome)
             }
+            guard calls.largeResponses.hasRoom else { return beginWithRoom() }
             threads.acquire { self.calls.loop.perform { self.handOver(encoder) } }
         } catch {
             // A compaction has passed the transaction's revision. If it has also passed one that
@@ -90,8 +96,18 @@ final class RangeReading {
         }
     }
 
+    /// Drops what was read, and starts again when clients have taken other responses.
+    private func beginWithRoom() {
+        transaction = nil
+        calls.largeResponses.awaitRoom(for: call) { self.calls.loop.perform { self.begin() } }
+    }
+
     private func handOver(_ encoder: RangeEncoder) {
         guard !call.isOver else { return threads.release() }
+        guard calls.largeResponses.hasRoom else {
+            threads.release()
+            return beginWithRoom()
+        }
         guard keyspace === calls.member.keyspace, encoder.detach(from: keyspace) else {
             threads.release()
             return begin()
@@ -112,6 +128,8 @@ final class RangeReading {
         guard case .message(let message) = outcome else { return calls.failAsTooLarge(call) }
         guard let transaction else { return send(OutgoingMessage(message)) }
         guard transaction.add(message) else { return calls.failAsTooLarge(call) }
+        // The last range is sent at once, so that it is counted before another read starts.
+        guard transaction.nextRange != nil else { return send(transaction.message) }
         calls.loop.perform { self.continueWalk() }
     }
 

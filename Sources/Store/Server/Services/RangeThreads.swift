@@ -20,6 +20,9 @@ final class RangeThreads {
     /// bound the queue.
     private let slots = ViewSlots(count: 2 * count, longestLine: .max)
 
+    /// Whether a job would start at once.
+    var isIdle: Bool { slots.hasFreeSlot }
+
     /// Runs `job`, now or later; it must `release` in the end.
     func acquire(_ job: @escaping () -> Void) { _ = slots.take(job) }
 

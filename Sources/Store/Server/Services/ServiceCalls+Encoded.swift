@@ -1,5 +1,7 @@
 import GRPC
 import NIOCore
+import NIOPosix
+import SwiftProtobuf
 
 /// Responses that a service encodes itself. Errors still go through the call's `Reply`.
 extension ServiceCalls {
@@ -8,8 +10,20 @@ extension ServiceCalls {
     }
 
     func respond(to call: ServerCall, encoded message: OutgoingMessage) {
-        guard let call = call as? UnaryCall else { fatalError("unary response to a stream") }
-        call.respond(message)
+        largeResponses.respond(to: call, with: message)
+    }
+
+    /// Encodes on another thread, for a response that would hold up the member's loop.
+    func respond(to call: ServerCall, withLarge response: some SwiftProtobuf.Message) {
+        RangeThreads.pool.runIfActive(eventLoop: loop.eventLoop) {
+            try response.serializedBuffer()
+        }.assumeIsolated().whenComplete { result in
+            switch result {
+            case .success(let message): self.respond(to: call, encoded: message)
+            case .failure(let error):
+                call.abort(GRPCStatus(.internalError, "grpc: error marshalling response: \(error)"))
+            }
+        }
     }
 
     func failAsTooLarge(_ call: ServerCall) {

@@ -12,6 +12,7 @@ final class ServiceCalls {
     let loop: MemberLoop
     let leaderLoss: LeaderLoss
     let auth: Authenticator
+    let largeResponses: LargeResponses
 
     /// A call's answer, to be given once.
     typealias Reply<Response> = (Result<Response, EtcdError>) -> Void
@@ -20,6 +21,7 @@ final class ServiceCalls {
         self.loop = loop
         self.auth = auth
         leaderLoss = LeaderLoss(loop)
+        largeResponses = LargeResponses(eventLoop: loop.eventLoop)
     }
 
     var member: Member { loop.member }

@@ -28,6 +28,8 @@ final class TxnEncoder {
 
     var message: OutgoingMessage { OutgoingMessage(head, tail: tail) }
 
+    var size: Int { message.size }
+
     /// Adds the response to `nextRange`. False if the message would exceed protobuf's 2 GiB.
     func add(_ response: ByteBuffer) -> Bool {
         let size = response.readableBytes

@@ -1,0 +1,52 @@
+import GRPC
+import NIOCore
+
+/// Bounds the memory of large responses that clients have not read, for the whole member. At the
+/// limit, reads with a large response wait; other requests are served as usual.
+final class LargeResponses {
+    /// Responses up to this size have only the limit of their connection.
+    static let threshold = 64 << 10
+
+    private let budget: ResponseBudget
+    private let eventLoop: any EventLoop
+    private var waiting = CircularBuffer<(call: ServerCall, retry: () -> Void)>()
+
+    init(limit: Int = 256 << 20, eventLoop: any EventLoop) {
+        budget = ResponseBudget(limit: limit)
+        self.eventLoop = eventLoop
+    }
+
+    var hasRoom: Bool { budget.hasRoom }
+
+    func hasRoom(for bytes: Int) -> Bool { bytes <= Self.threshold || hasRoom }
+
+    /// Calls `retry` once there is room, unless the call has ended by then.
+    func awaitRoom(for call: ServerCall, _ retry: @escaping () -> Void) {
+        waiting.append((call, retry))
+        guard !budget.isWanted else { return }
+        budget.isWanted = true
+        scheduleCheck()
+    }
+
+    /// Answers a unary call. Its response is counted if it is large.
+    func respond(to call: ServerCall, with message: OutgoingMessage) {
+        guard let call = call as? UnaryCall else { fatalError("unary response to a stream") }
+        call.respond(message.size > Self.threshold ? budget.charging(message) : message)
+    }
+
+    /// Sends a part of a response that is large as a whole.
+    func send(_ message: OutgoingMessage, on stream: ServerStream) {
+        stream.send(budget.charging(message))
+    }
+
+    /// Other threads make the room, so it is polled. One call goes at a time, since its size is
+    /// known only when it is answered.
+    private func scheduleCheck() {
+        eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(2)) {
+            while self.waiting.first?.call.isOver == true { self.waiting.removeFirst() }
+            if self.hasRoom { self.waiting.popFirst()?.retry() }
+            self.budget.isWanted = !self.waiting.isEmpty
+            if self.budget.isWanted { self.scheduleCheck() }
+        }
+    }
+}
