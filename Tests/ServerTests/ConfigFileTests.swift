@@ -28,6 +28,18 @@ import Testing
         }
     }
 
+    @Test func `compatibility may be set beside a file`() throws {
+        let given = try flags("name: a\n", ["--compatibility=3.7"])
+        let inherited = try FlagParser(
+            arguments: ["--config-file", path],
+            environment: ["ETCD_COMPATIBILITY": "3.7"]
+        )
+        for parsed in [given, inherited] {
+            #expect(parsed.value("compatibility") == "3.7")
+            #expect(parsed.warnings.isEmpty)
+        }
+    }
+
     @Test func `a pipe is read to its end, and an endless file is refused`() throws {
         var ends: [Int32] = [0, 0]
         try #require(unsafe pipe(&ends) == 0)

@@ -293,7 +293,7 @@ import Testing
         #expect(text.hasPrefix("etcd Version: 3.6."))
     }
 
-    @Test(arguments: ["3.4", "3.5", "3.6"])
+    @Test(arguments: ["3.4", "3.5", "3.6", "3.7"])
     func `compatibility caps what clients see, peers never see less than 3_5`(level: String) {
         let announced = AnnouncedVersion(level: level)
         #expect(announced.client.description.hasPrefix(level + "."))

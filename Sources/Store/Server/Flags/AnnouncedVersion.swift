@@ -12,12 +12,13 @@ package struct AnnouncedVersion: Hashable, Sendable {
     /// The oldest cluster a peer may be part of.
     package static let minimumCluster = ServerVersion(major: 3, minor: 5, patch: 0)
 
-    /// `level` is `3.4`, `3.5` or `3.6`.
+    /// `level` is `3.4`, `3.5`, `3.6` or `3.7`.
     package init(level: String) {
         client =
             switch level {
             case "3.4": ServerVersion(major: 3, minor: 4, patch: 38)
             case "3.6": ServerVersion(major: 3, minor: 6, patch: 14)
+            case "3.7": ServerVersion(major: 3, minor: 7, patch: 1)
             default: ServerVersion(major: 3, minor: 5, patch: 33)
             }
         peer = max(client, Self.minimumCluster)

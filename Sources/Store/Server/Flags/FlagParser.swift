@@ -11,7 +11,8 @@ package struct FlagParser {
 
     /// Reads Go's flag syntax: one or two dashes, `-name=value` or `-name value`, a boolean may
     /// stand alone, the last of several wins. Variables fill in what the command line leaves out.
-    /// Behind `--` there are only operands. A configuration file replaces flags and variables.
+    /// Behind `--` there are only operands. A configuration file replaces flags and variables,
+    /// except `--compatibility`, which a file written for etcd does not have.
     package init(
         arguments: [String],
         environment: [String: String],
@@ -126,8 +127,10 @@ package struct FlagParser {
 
     private mutating func readFile(_ path: String, _ environment: [String: String]) throws(Fatal) {
         let read = try ConfigFile(path: path, table: table)
+        try readVariables(environment.filter { $0.key == "ETCD_COMPATIBILITY" })
+        let compatibility = values["compatibility"]
         var ignored: [String] = []
-        for flag in table where flag.name != "config-file" {
+        for flag in table where flag.name != "config-file" && flag.name != "compatibility" {
             if isGiven(flag.name) { ignored.append("--\(flag.name)") }
             if environment[flag.variable] != nil { ignored.append(flag.variable) }
         }
@@ -138,6 +141,7 @@ package struct FlagParser {
         // Unlike the command line, a file may set the listen URLs and advertise the default.
         values = ["advertise-client-urls": flag(named: "advertise-client-urls")?.fallback ?? ""]
         for entry in read.entries { values[entry.flag] = entry.value }
+        if let compatibility { values["compatibility"] = compatibility }
         file = read
     }
 

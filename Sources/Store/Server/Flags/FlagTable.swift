@@ -1,6 +1,6 @@
 import PlainText
 
-/// Every flag of etcd 3.4 to 3.6, and our own, with what it does here.
+/// Every flag of etcd 3.4 to 3.7, and our own, with what it does here.
 package enum FlagTable {
     package static let all: [Flag] =
         member + ports + limits + clustering + history + features + auth + observing + clientHTTP
@@ -55,9 +55,9 @@ package enum FlagTable {
         ),
         Flag(
             "compatibility",
-            .oneOf(["3.4", "3.5", "3.6"]),
+            .oneOf(["3.4", "3.5", "3.6", "3.7"]),
             "3.5",
-            "Highest etcd version to advertise: 3.4, 3.5 or 3.6."
+            "Highest etcd version to advertise: 3.4, 3.5, 3.6 or 3.7."
         ),
         Flag("version", .boolean, "false", "Print the version and exit."),
         Flag("help", .boolean, "false", "Print this help and exit.", shorthand: "h"),
