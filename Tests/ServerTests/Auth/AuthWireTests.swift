@@ -38,6 +38,25 @@ extension RunningMembers {
             return anonymous
         }
 
+        @Test(arguments: [("3.6", "user name is empty"), ("3.7", "OK")])
+        func `AuthStatus needs no login from 3_7 on`(version: String, outcome: String) async throws
+        {
+            try await AuthCluster.with { cluster in
+                try cluster.start(0, ["--compatibility=\(version)"])
+                let anonymous = try await cluster.connect()
+                try await anonymous.enableAuth()
+                let (method, type) = ("Auth/AuthStatus", AuthStatusRequest.self)
+                #expect(try await anonymous.outcome(method, type) == outcome)
+                #expect(try await anonymous.with(token: "x").outcome(method, type) == invalid)
+                let root = try await anonymous.logIn("root")
+                let auth: AuthStatusResponse = try await root.call(method, type)
+                #expect(auth.enabled && auth.authRevision > 1)
+                let status: StatusResponse =
+                    try await root.call("Maintenance/Status", StatusRequest.self)
+                #expect(status.hasDowngradeInfo)
+            }
+        }
+
         @Test(arguments: ["simple", "HS256", "ES256"])
         func `a missing or altered token is rejected`(tokens: String) async throws {
             try await AuthCluster.with { cluster in

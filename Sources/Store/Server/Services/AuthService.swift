@@ -5,8 +5,8 @@ import Keyspace
 import Member
 import SwiftProtobuf
 
-/// `etcdserverpb.Auth`. Every call goes through the log, where permissions are checked. Passwords
-/// are hashed and verified first, so they never reach it.
+/// `etcdserverpb.Auth`. Calls go through the log, where permissions are checked. Passwords are
+/// hashed and verified first, so they never reach it.
 final class AuthService {
     private let calls: ServiceCalls
     private let hasher: PasswordHasher
@@ -26,6 +26,7 @@ final class AuthService {
         case "Authenticate": calls.unary(authenticate)
         case "AuthEnable": change(\.authEnable)
         case "AuthDisable": change(\.authDisable)
+        case "AuthStatus" where isStatusPublic: calls.unary(publicStatus)
         case "AuthStatus": query(\.authStatus, status)
         case "UserAdd": calls.unary(addUser)
         case "UserChangePassword": calls.unary(changePassword)
@@ -62,12 +63,35 @@ final class AuthService {
         return calls.unary(serve)
     }
 
+    /// From 3.7 on, a client may ask whether it has to log in.
+    private var isStatusPublic: Bool { calls.member.configuration.serverVersion.minor >= 7 }
+
+    /// Needs no login, but an invalid token is still an error.
+    private func publicStatus(
+        _ request: AuthStatusRequest,
+        _ call: ServerCall,
+        _ reply: @escaping ServiceCalls.Reply<AuthStatusResponse>
+    ) {
+        do throws(EtcdError) {
+            _ = try calls.auth.reader(of: call)
+        } catch {
+            return reply(.failure(error))
+        }
+        calls.member.read { error in
+            reply(error.map { .failure($0) } ?? .success(self.currentStatus))
+        }
+    }
+
     private func status(_ applied: ApplyResponse) -> AuthStatusResponse? {
-        guard case .auth(.status(let isEnabled, let revision)) = applied else { return nil }
+        guard case .auth(.status) = applied else { return nil }
+        return currentStatus
+    }
+
+    private var currentStatus: AuthStatusResponse {
         var response = AuthStatusResponse()
         response.header = calls.header()
-        response.enabled = isEnabled
-        response.authRevision = revision
+        response.enabled = calls.member.keyspace.auth.isEnabled
+        response.authRevision = calls.member.keyspace.auth.revision
         return response
     }
 

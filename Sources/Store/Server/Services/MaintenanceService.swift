@@ -54,10 +54,9 @@ final class MaintenanceService {
         if announced.client.minor >= 6 {
             status.storageVersion = member.storageVersion?.description ?? ""
             status.dbSizeQuota = member.quotaBytes ?? 0
-            if let downgrade = self.member.membership.downgrade {
-                status.downgradeInfo.enabled = downgrade.isEnabled
-                status.downgradeInfo.targetVersion = downgrade.target
-            }
+            let downgrade = self.member.membership.downgrade
+            status.downgradeInfo.enabled = downgrade?.isEnabled ?? false
+            status.downgradeInfo.targetVersion = downgrade?.target ?? ""
         }
         reply(.success(status))
     }
