@@ -4,24 +4,33 @@ import Testing
 /// The same calls are answered the same by etcd-member and by real etcds: field by field, but for
 /// what Compatibility.md lists.
 ///
-/// What etcd 3.5.1 answered is recorded in the scenarios, so that etcd-member is held to it where
-/// no etcd is installed. `UPDATE_TESTDATA=1` records anew what each of them answers; a difference
+/// What etcd 3.5.1, 3.6 and 3.7 answered is recorded, so that etcd-member is held to each where no
+/// etcd is installed. `UPDATE_TESTDATA=1` records anew what each of them answers; a difference
 /// needs its `differs` line first.
 @Suite(.serialized, .timeLimit(.minutes(5)))
 struct ConformanceTests {
-    @Test(arguments: Contender.allCases, Group.all)
+    @Test(arguments: Contender.conforming, Group.all)
     func `all answer as recorded`(contender: Contender, group: Group) async throws {
+        if contender.isOptional, contender.program == nil {
+            return try skip(
+                "ETCD_RELEASES does not name a directory with \(contender.rawValue)/etcd"
+            )
+        }
         try require(contender.testDescription, isThere: contender.program != nil)
         let scenarios = try group.scenarios()
         let start = ContinuousClock.now
         let answers = try await answers(of: contender, to: scenarios)
         let time = ContinuousClock.now - start
         print("\(contender.testDescription) \(group.name): \(scenarios.count) in \(time)")
+        if contender.isOptional, environment("UPDATE_TESTDATA") != nil {
+            let before = Array(contender.newerReleases.dropLast())
+            let changed = zip(scenarios, answers).filter { !$0.recorded(after: before).expects($1) }
+            return try ReleaseRecording(of: contender, group).write(changed.map { ($0.name, $1) })
+        }
         var updates: [String: [Int: String]] = [:]
         for (scenario, answer) in zip(scenarios, answers) {
             let expected = scenario.expected(of: contender)
-            let isOwn =
-                contender == .v3_5 || expected.command.line != scenario.recorded.command.line
+            let isOwn = contender == .v3_5 || scenario.differences[contender.rawValue] != nil
             if isOwn { updates[scenario.script.path, default: [:]][expected.command.line] = answer }
             if isOwn && environment("UPDATE_TESTDATA") != nil { continue }
             if !expected.expects(answer) {
@@ -109,7 +118,9 @@ struct ConformanceTests {
         let article = String(decoding: try readFile(path), as: UTF8.self)
         for scenario in try Group.all.flatMap({ try $0.scenarios() }) {
             for (contender, exchange) in scenario.differences {
-                let same = exchange.expects(scenario.recorded.expected.joined(separator: "\n"))
+                let releases = Contender(rawValue: contender)?.newerReleases ?? []
+                let recorded = scenario.recorded(after: releases).expected
+                let same = exchange.expects(recorded.joined(separator: "\n"))
                 #expect(!same, "\(scenario.name): \(contender) does not differ")
                 #expect(article.contains("`\(scenario.name)`"), "\(scenario.name) is not explained")
             }

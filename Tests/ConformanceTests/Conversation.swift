@@ -14,6 +14,7 @@ import TestKit
 ///     Watch create_request{key:"a"}   sends on a stream of watches
 ///     recv, recv 3                    the next answers of that stream, in order of watch ids
 ///     KeepAlive ID:$L                 sends on a stream of keep-alives, and receives
+///     RangeStream key:"a"             all parts of the range, merged into one response
 ///     Snapshot                        the whole stream of a snapshot, told in one line
 ///
 /// `Watch@b`, `recv@b`, `KeepAlive@b`: another stream, named b. ``Names/fill(_:)`` tells what else
@@ -99,6 +100,7 @@ final class Conversation {
         case "Watch": try await send(text, as: WatchRequest.self, "Watch/Watch", stream)
         case "recv": try await receive(Int(text) ?? 1, stream)
         case "KeepAlive": try await keepAlive(text, stream)
+        case "RangeStream": try await rangeStream(text)
         case "Snapshot": try await snapshot()
         default: try await unary(line, binding: nil)
         }
@@ -240,6 +242,27 @@ final class Conversation {
             say("KeepAlive", try decode { try LeaseKeepAliveResponse(serializedBytes: bytes) })
         } catch {
             say("KeepAlive", error)
+        }
+    }
+
+    /// Where the parts end is the server's choice.
+    private func rangeStream(_ text: String) async throws {
+        let request = try Method.encode(try names.fill(text), as: RangeRequest.self)
+        let stream = await connection.stream(
+            "/etcdserverpb.KV/RangeStream",
+            metadata: metadata,
+            timeout: Self.patience
+        )
+        do throws(GRPCStatus) {
+            // If the server has refused the call already, reading tells why.
+            try? await stream.send(ByteBuffer(bytes: request))
+            stream.finish()
+            var parts: [UInt8] = []
+            for try await message in stream.messages { parts += message.readableBytesView }
+            // Its field 1 is that of a `RangeStreamResponse`. Decoding merges the parts.
+            say("RangeStream", try decode { try ResponseOp(serializedBytes: parts).responseRange })
+        } catch {
+            say("RangeStream", error)
         }
     }
 

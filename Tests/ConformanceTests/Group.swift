@@ -13,6 +13,13 @@ struct Group: Sendable, CustomTestStringConvertible {
     var testDescription: String { name }
 
     func scenarios() throws -> [Scenario] {
-        try Script.all(in: name).flatMap(Scenario.all)
+        var scenarios = try Script.all(in: name).flatMap(Scenario.all)
+        for release in [Contender.etcd36, .etcd37] {
+            let answers = try ReleaseRecording(of: release, self).answers()
+            for position in scenarios.indices {
+                scenarios[position].changes[release] = answers[scenarios[position].name]
+            }
+        }
+        return scenarios
     }
 }

@@ -30,7 +30,7 @@ final class LoneServer: Sendable {
                 "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
                 "--initial-cluster=lone=\(peer)", "--logger=zap", "--log-level=error",
                 "--heartbeat-interval=10", "--election-timeout=100",
-            ] + (contender == .ours ? ["--client-threads=2"] : []) + flags
+            ] + contender.flags + flags
         )
         do {
             (connection, header) = try await Self.greeted(ports[0], program)

@@ -24,10 +24,17 @@ struct Scenario: Sendable {
     let recorded: Script.Exchange
     /// What others answer, by their names.
     private(set) var differences: [String: Script.Exchange] = [:]
+    /// What later releases answer instead; see ``ReleaseRecording``.
+    var changes: [Contender: Script.Exchange] = [:]
 
     /// What a contender is to answer.
     func expected(of contender: Contender) -> Script.Exchange {
-        differences[contender.rawValue] ?? recorded
+        differences[contender.rawValue] ?? recorded(after: contender.newerReleases)
+    }
+
+    /// What the last of these releases answers; for none, 3.5.1.
+    func recorded(after releases: [Contender]) -> Script.Exchange {
+        releases.compactMap { changes[$0] }.last ?? recorded
     }
 
     /// The scenarios of a file.
