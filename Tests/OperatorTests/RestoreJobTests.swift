@@ -395,11 +395,11 @@ import Testing
     }
 
     @Test func `a storage version that the engine cannot open is refused`() async throws {
-        let newest = DatabaseTraits(storageVersion: EtcdVersion(3, 7))
+        let newest = DatabaseTraits(storageVersion: EtcdVersion(3, 8))
         let refusal = try await restore(newest)
-        #expect(refusal.contains("storage version 3.7") && refusal.contains("etcd 3.5"))
-        try newest.checkVersion(of: "a.db", engine: EtcdVersion(3, 7, 1))
-        let common = try await restore(DatabaseTraits(storageVersion: EtcdVersion(3, 6)))
+        #expect(refusal.contains("storage version 3.8") && refusal.contains("etcd 3.5"))
+        try newest.checkVersion(of: "a.db", engine: EtcdVersion(3, 8, 1))
+        let common = try await restore(DatabaseTraits(storageVersion: EtcdVersion(3, 7)))
         #expect(common == "backup full-1")
     }
 

@@ -182,6 +182,7 @@ package struct RestoreJob: Sendable {
         _ prepared: PreparedRestore
     ) async throws(OperatorError) {
         let traits = try await tools.traits(of: path)
+        if traits.storageVersion?.line == "3.7" { try await checkSeedTool(for: prepared.source) }
         // The spec may have changed during the download.
         guard traits.isAuthEnabled || traits.needsRecentEngine, let record = try cluster.record()
         else { return }
@@ -206,6 +207,21 @@ package struct RestoreJob: Sendable {
             let engine = try await programs.version(of: binary)
             try traits.checkVersion(of: prepared.source, engine: engine)
         }
+    }
+
+    /// etcd 3.6 opens data of 3.7 only if `etcd-member` lowers its storage version. In a work Pod,
+    /// whose record has no launches, that falls to the members' image, which may be too old for it.
+    private func checkSeedTool(for source: String) async throws(OperatorError) {
+        guard let record = try cluster.record(), record.phase == .bootstrapped,
+            !record.accepted.spec.isEmbedded, record.members.allSatisfy({ $0.launch == nil })
+        else { return }
+        let engine = try await programs.version(of: programs.path(of: record.accepted.spec.engine))
+        guard engine.line == "3.6" else { return }
+        throw OperatorError(
+            .refused,
+            "\(source) has storage version 3.7, which the cluster's engine (etcd 3.6) cannot open",
+            remedy: "upgrade the cluster to etcd 3.7 first, or restore into a new cluster"
+        )
     }
 
     /// Throws if a member is pinned to an `etcd-member` that would serve the data to any client.

@@ -26,7 +26,7 @@ enum InspectCommand {
     }
 
     /// Empty if the bucket has no such key.
-    private static func value(
+    static func value(
         of wanted: [UInt8],
         in bucket: Bucket,
         _ view: any BackendView

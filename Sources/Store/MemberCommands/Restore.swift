@@ -261,6 +261,7 @@ struct Restore {
             try compare(try? backend.openView(), with: file, upTo: summary.revision)
             try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
         } else {
+            try lowerStorageVersion(of: backend)
             try UpstreamFiles(disk: call.disk, directory: work + "/member")
                 .write(backend, of: cluster)
             let database = try call.open(work + "/member/snap/db")
@@ -274,6 +275,26 @@ struct Restore {
             try Startup.createRestoredLog(for: member.id, of: cluster, on: call.disk, in: log)
         }
         return summary
+    }
+
+    /// etcd 3.6 refuses the storage version 3.7, although the schema is the same. etcd 3.7 raises
+    /// it again.
+    private func lowerStorageVersion(of backend: LMDBBackend) throws(Fatal) {
+        let view = try inBackend { () throws(BackendError) in try backend.openView() }
+        let version: [UInt8]
+        do {
+            defer { view.close() }
+            version = try InspectCommand.value(of: MetaKey.storageVersion, in: .meta, view)
+        }
+        guard version == Array("3.7.0".utf8) else { return }
+        var batch = WriteBatch(number: 2)
+        batch.writes = [
+            WriteBatch.Write(bucket: .meta, key: MetaKey.storageVersion, value: Array("3.6.0".utf8))
+        ]
+        try inBackend { () throws(BackendError) in
+            try backend.commit(batch)
+            try backend.renewReader()
+        }
     }
 
     /// Reads back what was written, before anybody can start on it.

@@ -15,7 +15,7 @@ package struct DatabaseTraits: Hashable, Sendable {
     }
 
     /// Every supported engine, back to etcd 3.4, starts on restored data of this version.
-    private static let commonStorage = EtcdVersion(3, 6)
+    private static let commonStorage = EtcdVersion(3, 7)
 
     /// Only engines that are recent enough can open the data.
     package var needsRecentEngine: Bool { isNewer(than: Self.commonStorage) }
