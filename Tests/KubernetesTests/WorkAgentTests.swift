@@ -205,7 +205,7 @@ private final class HeldWork: BackupWork {
     )
     func `a job's advice names what exists on Kubernetes`(said: String, shown: String) async throws
     {
-        let what = "/proc/self/exe backup create failed: \(said)"
+        let what = "job backup create failed: \(said)"
         let error = OperatorError(.process, what, at: Self.path + "/backup/create.log")
         work.failure.withLock { $0 = error }
         work.mayEnd.open()

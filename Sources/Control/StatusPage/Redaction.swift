@@ -20,7 +20,7 @@ package enum Redaction {
     ]
 
     /// After these failures comes an error of the operator. After others, a tool's output may.
-    private static let ownFailures: [String] = ["the last attempt", "/proc/self/exe backup "]
+    private static let ownFailures: [String] = ["the last attempt", "job backup "]
 
     package static func apply(to text: String) -> String {
         // In bytes, because a quotation that starts with a combining mark joins the separator.

@@ -16,7 +16,7 @@ struct JobMessages: Sendable {
     }
 
     private static let phrases: [(old: String, new: String)] = [
-        ("/proc/self/exe ", ""),
+        ("job backup ", "backup "),
         ("`etcd-operator ", "`kubectl etcd-operator "),
         ("s3.credentialsFile", "s3.credentialsSecretRef"),
         ("auth.credentialsFile", "auth.credentialsSecretRef"),

@@ -43,6 +43,12 @@ package struct DeltaJob: Sendable {
         do throws(OperatorError) {
             try await follow(record)
         } catch {
+            // A restore or a recovery stops the members, and so ends the log.
+            if let now = try? cluster.record(),
+                now.recovery != nil || now.incarnation != record.incarnation
+            {
+                return
+            }
             // The status tells it, until another has begun.
             var seen = directory.observation(of: record)
             seen.failure = error.description

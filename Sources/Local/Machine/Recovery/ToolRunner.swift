@@ -39,9 +39,11 @@ package struct ToolRunner: Sendable {
         guard status == .code(0) else {
             if Task.isCancelled { throw OperatorError(.process, "the operator is stopping") }
             let last = output.split(separator: "\n").last.map(String.init) ?? ""
+            // The operator runs its background jobs as this path, which means nothing to a user.
+            let name = program == "/proc/self/exe" ? "job" : program
             throw OperatorError(
                 status == .code(ToolRunner.corruption) ? .damaged : .process,
-                "\(program) \(arguments.prefix(2).joined(separator: " ")) failed: \(last)",
+                "\(name) \(arguments.prefix(2).joined(separator: " ")) failed: \(last)",
                 at: log
             )
         }
