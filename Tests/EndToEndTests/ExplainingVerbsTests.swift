@@ -308,7 +308,7 @@ extension EndToEndTests {
             let script = "echo $ETCDCTL_API $ETCDCTL_ENDPOINTS; exit 7"
             let shell = try await exec("sh", "-c", script)
             #expect(shell.status == 7)
-            #expect(shell.output == "3 \(endpoints.joined(separator: ","))\n")
+            #expect(shell.output == "\(endpoints.joined(separator: ","))\n")
             #expect(try await exec("no-such-program").status == 3)
             #expect(try await cluster.operatorCommand("exec", "quickstart").status == 2)
 

@@ -7,7 +7,7 @@ struct Exec: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Run a command, such as etcdctl, against a cluster or one member.",
         discussion: """
-            Sets ETCDCTL_ENDPOINTS to the cluster's client URLs and ETCDCTL_API to 3, then \
+            Sets ETCDCTL_ENDPOINTS to the cluster's client URLs and unsets ETCDCTL_API, then \
             replaces this process with the command, so the terminal, signals and exit code are the \
             command's own. Does not need a running operator.
 

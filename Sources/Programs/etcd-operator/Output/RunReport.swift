@@ -90,7 +90,7 @@ struct RunReport {
         let client =
             endpoints.contains("https://")
             ? "etcd-operator exec \(name.argument)\(state) -- etcdctl"
-            : "ETCDCTL_API=3 etcdctl --endpoints=\(endpoints)"
+            : "etcdctl --endpoints=\(endpoints)"
         return [
             "",
             terminal.bold(
@@ -100,7 +100,7 @@ struct RunReport {
             "",
             "  endpoints  \(endpoints)",
             "",
-            "  Try it (ETCDCTL_API=3 is needed only for etcdctl older than 3.4):",
+            "  Try it:",
             "",
             "    \(client) put hello world",
             "",

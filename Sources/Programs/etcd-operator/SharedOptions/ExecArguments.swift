@@ -70,7 +70,8 @@ struct ExecArguments: ParsableArguments {
     func setEndpoints(_ urls: [String]) {
         _ = unsafe unsetenv("ETCDCTL_ENDPOINTS")
         setDefaults(["endpoints": urls.joined(separator: ",")])
-        _ = unsafe setenv("ETCDCTL_API", "3", 1)
+        // etcdctl uses v3 by default from 3.4 on, and 3.7 warns about the variable.
+        _ = unsafe unsetenv("ETCDCTL_API")
     }
 
     /// Sets the variable of each flag, unless the user has. etcdctl rejects a flag together with
