@@ -144,6 +144,25 @@ import Testing
         #expect(stopped.record?.members.first?.launch?.sha256 == "3.5.30")
     }
 
+    @Test func `a crash of etcd 3.7 is corruption only if the WAL has lost its first record`()
+        async throws
+    {
+        let stopped = try await StoppedCluster(running: "3.7.1")
+        let log = """
+            panic: runtime error: invalid memory address or nil pointer dereference
+            [signal SIGSEGV: segmentation violation code=0x1 addr=0x0 pc=0xc78830]
+
+            goroutine 1 [running]:
+            go.etcd.io/etcd/server/v3/etcdserver.bootstrap({{0x7fff9fdc9760, 0x1}, ...})
+            """
+        func cause() -> ExitCause {
+            ExitCause(.code(2), log: log, data: stopped.files.data, on: stopped.disk)
+        }
+        #expect(!cause().saysDataIsLost)
+        try stopped.disk.replace(stopped.segment, with: [UInt8](repeating: 0, count: 4096))
+        #expect(cause().saysDataIsLost)
+    }
+
     @Test func `a rollout to a lost binary continues with its replacement`() async throws {
         let stopped = try await StoppedCluster(running: "3.5.1")
         _ = try await stopped.run(.beginRollout(stopped.cluster), installed: "3.5.1")

@@ -31,6 +31,52 @@ import Testing
         }
     }
 
+    /// Recorded from 3.6.14 and 3.7.1 with overwritten, truncated or deleted WALs and databases.
+    @Test func `damaged data of etcd 3.6 and 3.7 is corruption`() {
+        let lines = [
+            Self.line(
+                "fatal",
+                "discovery failed",
+                "walpb: crc mismatch: expected: 1bcf9a85 computed: 2e7970ab"
+            ),
+            Self.line(
+                "fatal",
+                "discovery failed",
+                "proto: Record: illegal tag -1 (wire type 1945555039024054271)"
+            ),
+            "panic: cannot use none as id",
+            Self.line("panic", "failed to open database", "invalid database"),
+            Self.line("panic", "failed to open database", "file size too small 5000"),
+            Self.line(
+                "panic",
+                "failed to recover v3 backend from snapshot",
+                "failed to find database snapshot file (snap: snapshot file doesn't exist)"
+            ),
+            "panic: assertion failed: Page expected to be: 31, but self identifies as 0",
+            Self.line("fatal", "failed to unmarshal mvccpb.KeyValue", "proto: illegal wireType 7"),
+            Self.line(
+                "fatal",
+                "discovery failed",
+                "proto:\u{A0}cannot parse invalid wire-format data"
+            ),
+            Self.line(
+                "fatal",
+                "failed to unmarshal mvccpb.KeyValue",
+                "proto:\u{A0}cannot parse invalid wire-format data"
+            ),
+        ]
+        for line in lines {
+            #expect(ExitCause(.code(2), log: line).saysDataIsLost, "\(line)")
+        }
+    }
+
+    @Test func `the panic of etcd 3.7 on an entry of 3.5 is named, and is not corruption`() {
+        let panic = "unmarshal should never fail (proto: cannot parse invalid wire-format data)"
+        let line = #"{"level":"panic","msg":"execute job failed","panic":"\#(panic)"}"#
+        let cause = ExitCause(.code(2), log: line + "\npanic: \(panic) [recovered]")
+        #expect(cause == .failed(code: 2, lastWords: "execute job failed: \(panic)"))
+    }
+
     @Test func `a torn write that cannot be repaired on a full disk is not corruption`() {
         let lines = [
             Self.line("warn", "failed to copy", "write 0.wal.broken: no space left on device"),

@@ -89,10 +89,10 @@ extension ExitCause {
     }
 
     /// What a line of a log says, without the time at which it does: the same cause gives the same
-    /// words. Of etcd's JSON that is the message and the error.
+    /// words. Of etcd's JSON that is the message, and the error or the panic.
     static func words(of line: some StringProtocol) -> String {
         if line.hasPrefix("{") {
-            let fields = ["msg", "error"].compactMap { field(named: $0, in: line) }
+            let fields = ["msg", "error", "panic"].compactMap { field(named: $0, in: line) }
             if !fields.isEmpty { return String(fields.joined(separator: ": ").prefix(300)) }
         }
         let rest = line.split(separator: " ", omittingEmptySubsequences: false).drop { word in
@@ -188,6 +188,11 @@ extension ExitCause {
 
     package var saysDataIsLost: Bool {
         if case .corruption = self { true } else { false }
+    }
+
+    /// etcd 3.7 panics like this when it replays a v2 request that 3.5 wrote to the WAL.
+    var saysEntryIsUnreadable: Bool {
+        words.hasPrefix("execute job failed: unmarshal should never fail")
     }
 
     /// The others have told it that it is no member any more.
