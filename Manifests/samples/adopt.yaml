@@ -2,7 +2,7 @@
 # join one at a time, and one of the original members is REMOVED for each. Set `Restart=no` in the
 # original members' systemd units first, and disable the units afterwards.
 #
-# The default embedded engine can join etcd 3.5. For etcd 3.4, set `engine` as in real-etcd.yaml.
+# The default embedded engine joins etcd 3.5 to 3.7. For 3.4, set `engine` as in real-etcd.yaml.
 #
 #   etcd-operator run Manifests/samples/adopt.yaml
 #   etcd-operator rollout status adopted   # waits for the adoption to finish

@@ -25,7 +25,7 @@ import Testing
         #expect(
             defaults == [
                 "metadata.namespace=default", "spec.replicas=3", "spec.engine.type=embedded",
-                "spec.engine.embedded.compatibility=3.5", "spec.storage.quota=8Gi",
+                "spec.storage.quota=8Gi",
                 "spec.settings.heartbeatInterval=100ms", "spec.settings.electionTimeout=1s",
                 "spec.settings.snapshotCount=10000", "spec.settings.maxRequestBytes=1.5Mi",
                 "spec.settings.autoCompaction.mode=Disabled",

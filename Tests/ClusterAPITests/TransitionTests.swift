@@ -29,21 +29,49 @@ import Testing
             ("3.5.26", "3.6.0", true), ("3.5.33", "3.7.0", false), ("3.5.33", "4.0.0", false),
             ("3.6.10", "3.7.0", false), ("3.6.11", "3.7.0", true), ("3.6.0", "3.6.5", true),
             ("3.6.11 3.6.4", "3.7.1", false),
+            ("3.7.1", "3.6.14", true), ("3.6.14", "3.5.30", true), ("3.7.1", "3.5.30", false),
+            ("3.6.14 3.7.1", "3.5.30", false), ("3.6.14 3.7.1", "3.7.1", true),
             // One that joins, one that has not left yet.
             ("3.4.23 3.5.1", "3.4.23", true), ("3.4.23 3.5.1", "3.6.0", false), ("", "3.4.1", true),
         ]
     )
-    func `rule 21: etcd goes up by one minor version at a time, and back by none`(
+    func `rule 21: etcd moves by one minor version at a time`(
         running: String,
         to version: String,
         isAllowed: Bool
     ) throws {
-        let found = problems(
-            running.split(separator: " ").map(String.init),
+        var spec = ClusterSpec()
+        spec.engine = .etcd(version: nil, binary: "/usr/bin/etcd")
+        var transition = Transition(
+            from: spec,
+            to: spec,
+            running: running.split(separator: " ").compactMap { EtcdVersion($0) },
             program: .version(try #require(EtcdVersion(version)))
-        ) { $0.engine = .etcd(version: nil, binary: "/usr/bin/etcd") }
+        )
+        transition.allowsDowngrade = true
+        let found = EtcdCluster.schema.problems(of: transition)
         #expect(found.isEmpty == isAllowed, "\(found)")
-        #expect(found.allSatisfy { $0.hasPrefix("spec.engine: ") })
+        #expect(found.allSatisfy { $0.path == "spec.engine" })
+    }
+
+    @Test func `a downgrade is refused where members would have to join during it`() {
+        var spec = ClusterSpec()
+        spec.engine = .etcd(version: nil, binary: "/usr/bin/etcd")
+        var transition = Transition(
+            from: ClusterSpec(),
+            to: spec,
+            running: [EtcdVersion(3, 7, 1)],
+            program: .version(EtcdVersion(3, 6, 14))
+        )
+        func refusal() -> String {
+            EtcdCluster.schema.problems(of: transition).first?.message ?? ""
+        }
+        #expect(refusal().contains("run 3.7 on every member first"))
+        transition.allowsDowngrade = true
+        #expect(refusal().contains("make one change at a time"))
+        spec.storage.isEphemeral = true
+        (transition.old, transition.new) = (spec, spec)
+        #expect(refusal().contains("ephemeral storage"))
     }
 
     @Test func `the embedded member does not join members that it cannot speak with`() {

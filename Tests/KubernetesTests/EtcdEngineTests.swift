@@ -22,6 +22,22 @@ import Testing
         PodTemplate(of: record.members[1], in: record, defaultImage: image)
     }
 
+    @Test func `members leave 3.5 only once they run the image that the spec asks for`() {
+        var record = ClusterRecord(
+            cluster: EtcdCluster(metadata: Metadata(name: "orders")),
+            uid: "u1",
+            token: "orders-u1",
+            slots: [.init(member: "orders-0", domain: "example")],
+            source: ""
+        )
+        record.members[0].launch = LaunchRecord(program: "operator:1", sha256: "", arguments: [])
+        var spec = ClusterSpec()
+        #expect(ImageStore(image: "operator:2").updateNeeded(before: spec, in: record) == nil)
+        spec.engine = .embedded(compatibility: "3.6")
+        #expect(ImageStore(image: "operator:2").updateNeeded(before: spec, in: record) != nil)
+        #expect(ImageStore(image: "operator:1").updateNeeded(before: spec, in: record) == nil)
+    }
+
     @Test func `a configuration pins both images`() {
         var record = newRecord()
         record.applied.spec.engine = engine

@@ -77,6 +77,12 @@ import Testing
         #expect(record.slots.allSatisfy { $0.block == 23_790 })
     }
 
+    @Test(arguments: [("3.5.1", "3.5"), ("3.6.14", "3.6"), ("3.7.1", "3.7")])
+    func `an adopted cluster keeps its version`(version: String, line: String) async throws {
+        let record = try await adopt(version: version).get()
+        #expect(record.applied.spec.engine == .embedded(compatibility: line))
+    }
+
     @Test func `what cannot be taken over is left alone, with the reason`() async throws {
         func refusal(_ result: Result<ClusterRecord, OperatorError>) -> String {
             if case .failure(let error) = result { "\(error)" } else { "it was taken over" }

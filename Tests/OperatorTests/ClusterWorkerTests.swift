@@ -121,12 +121,12 @@ final class Workshop: Sendable {
     @Test(.timeLimit(.minutes(1)))
     func `an edit that the cluster refuses leaves the last accepted spec in force`() async throws {
         let shop = try Workshop()
-        try await shop.bringUp()
+        try await shop.bringUp("engine: { embedded: { compatibility: '3.5' } }")
         let engine = "engine: { type: etcd, etcd: { binary: /bin/etcd, version: VERSION } }"
         shop.declare("replicas: 5, " + engine.replacing("VERSION", with: "'3.6'"))
         _ = await shop.worker.reconcile()
         let record = try #require(try shop.cluster.record())
-        #expect(record.accepted.spec == ClusterSpec() && record.rollout == nil)
+        #expect(record.accepted.spec.isEmbedded && record.rollout == nil)
         let ready = try shop.cluster.status()?.condition(.ready)
         #expect(ready?.reason == "SpecRejected", "\(String(describing: ready))")
         #expect(ready?.message.contains("/specs/a.yaml: error: spec.engine.etcd.version") == true)

@@ -160,6 +160,36 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
+    func `a new cluster gets the newest version, which only an edit lowers, one at a time`()
+        async throws
+    {
+        let stage = try WorkerStage()
+        try await stage.bringUp()
+        let edits = [("3.5", "3.7"), ("3.6", "3.6"), ("3.5", "3.6"), ("null", "3.6")]
+        for (stated, accepted) in edits {
+            stage.declare("engine: { embedded: { compatibility: \(stated) } }")
+            await stage.pass()
+            let record = try #require(try stage.cluster.record())
+            #expect(record.accepted.spec.engine == .embedded(compatibility: accepted), "\(stated)")
+        }
+    }
+
+    @Test(.timeLimit(.minutes(1)))
+    func `rule 35: the pinned default of an earlier release moves no cluster`() async throws {
+        let stage = try WorkerStage()
+        try await stage.bringUp()
+        var old = try #require(try stage.cluster.record())
+        var defaults = try #require(old.defaults).wrappedValue
+        defaults.spec.engine = .embedded(compatibility: "3.6")
+        old.defaults = Shared(wrappedValue: defaults)
+        try stage.cluster.save(old)
+        let next = try WorkerStage(after: stage)
+        next.declare("replicas: 3")
+        await next.pass()
+        #expect(try next.cluster.record()?.accepted == old.accepted)
+    }
+
+    @Test(.timeLimit(.minutes(1)))
     func `rule 35: what a record does not say yet is written down at once`() async throws {
         let stage = try WorkerStage()
         try await stage.bringUp()

@@ -198,7 +198,6 @@ import Testing
         #expect(plan.steps == [.beginRollout(seen.known.target(for: seen.spec))])
         let expected = [
             "spec.engine.type embedded -> etcd",
-            "spec.engine.embedded.compatibility 3.5 -> absent",
             "spec.engine.etcd.binary absent -> /usr/bin/etcd",
             "spec.settings.snapshotCount 10000 -> 77",
             "spec.settings.extraArgs {} -> {max-txn-ops: 256}",

@@ -21,17 +21,31 @@ package struct Admission: Sendable {
         let old = record.accepted.spec
         var transition = Transition(from: old, to: wanted)
         let reported = status?.members ?? []
-        transition.running = reported.compactMap { $0.version.flatMap { EtcdVersion($0) } }
+        transition.running = status?.memberVersions ?? []
+        if record.phase == .bootstrapped, !record.isAdopting {
+            // The status lags, and until a rollout ends, members may return to their last version.
+            let launches = record.members.flatMap { [$0.launch, $0.next] }
+            transition.running += launches.compactMap { $0?.embeddedVersion }
+            if let applied = record.applied.spec.embeddedVersion {
+                transition.running.append(applied)
+            }
+            // Only an edit downgrades, and not a restart that finds an older binary installed.
+            transition.allowsDowngrade =
+                wanted.engine != old.engine || wanted.engine != record.applied.spec.engine
+        }
         transition.dbSize = reported.compactMap(\.dbSize).max()
         if wanted.renewsProgram(of: old) {
             do throws(OperatorError) {
-                let path = programs.path(for: wanted)
-                transition.program = .version(try await programs.version(of: path))
+                transition.program = .version(try await programs.version(for: wanted))
             } catch {
                 transition.program = .unusable(error.description)
             }
         }
         var problems = EtcdCluster.schema.problems(of: transition)
+        if let message = programs.updateNeeded(before: wanted, in: record) {
+            let path = "spec.engine.embedded.compatibility"
+            problems.append(SpecProblem(severity: .error, path: path, message: message, mark: nil))
+        }
         // A new binary would refuse the members' data. Reverting an earlier edit stays possible.
         if wanted.isEmbedded, wanted.renewsProgram(of: old),
             wanted.renewsProgram(of: record.applied.spec),

@@ -92,10 +92,11 @@ extension ClusterWorker {
         _ spec: DeclaredSpec,
         _ known: ClusterRecord
     ) async throws(SpecProblem) -> EtcdCluster {
-        let wanted = try spec.resolve(known)
+        var wanted = try spec.resolve(known)
         guard wanted.spec != known.accepted.spec, known.phase != .planned else { return wanted }
         // Without a status, only the checks that need one are skipped.
         let status = try? await records.status()
+        wanted = wanted.takingVersion(of: known, status)
         let admission = Admission(programs: executor.programs)
         let problems = await admission.problems(of: wanted.spec, in: known, status)
         if let first = problems.first { throw first }

@@ -196,6 +196,18 @@ package final class EtcdMembers: Members {
         }
     }
 
+    package func setDowngrade(to version: String?, through url: String) async throws(MemberError) {
+        var request = DowngradeRequest()
+        request.action = version == nil ? .cancel : .enable
+        request.version = version ?? ""
+        do throws(EtcdClientError) {
+            // etcd validates the version before it enables the downgrade.
+            let _: DowngradeResponse = try await client(url).call("Maintenance/Downgrade", request)
+        } catch {
+            throw MemberError(error)
+        }
+    }
+
     /// The question for the alarms goes through the log, unlike other questions.
     package func settle(through url: String) async throws(MemberError) {
         var request = AlarmRequest()
@@ -276,6 +288,8 @@ extension MemberError {
                     // The list or the leader changed since they were read.
                     "Peer URLs already exist", "not leader", "too many requests",
                     "required revision is a future revision",
+                    // The cluster version follows the members' after a few seconds.
+                    "invalid downgrade target version",
                 ]
             ),
             (
@@ -283,6 +297,7 @@ extension MemberError {
                 [
                     "required revision has been compacted", "can only promote a learner member",
                     "role name already exists", "user name already exists",
+                    "downgrade job in progress", "no inflight downgrade job",
                 ]
             ),
             (.unclear, ["timed out", "deadline exceeded", "Unavailable", "Canceled"]),

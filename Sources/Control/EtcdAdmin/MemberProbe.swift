@@ -63,6 +63,10 @@ struct MemberProbe {
         probe.dbSize = answer.dbSize
         probe.dbSizeInUse = answer.dbSizeInUse
         probe.version = answer.version
+        probe.storageVersion = answer.storageVersion.isEmpty ? nil : answer.storageVersion
+        if answer.downgradeInfo.enabled {
+            probe.downgradeTarget = answer.downgradeInfo.targetVersion
+        }
         probe.isLearner = answer.isLearner
         probe.term = answer.raftTerm
         probe.appliedIndex = answer.raftAppliedIndex

@@ -40,6 +40,7 @@ package struct Planner {
         { cluster, _ in cluster.releaseSeed() },
         { cluster, _ in cluster.moveLeaderOffDrainingNode() },
         { cluster, _ in cluster.replaceWeakLeader() },
+        { $0.steerDowngrade(&$1) },
         { $0.advanceLearner(&$1) },
         { $0.repairConfiguration($1) },
         { $0.clearQuotaAlarm(&$1) },

@@ -72,7 +72,7 @@ package struct ResourceSpecs: SpecProvider {
     private func declare(_ cluster: EtcdCluster) -> DeclaredSpec {
         var spec = DeclaredSpec(cluster, source: "etcdcluster \(records.name)") {
             (record: ClusterRecord) throws(SpecProblem) -> EtcdCluster in
-            var next = cluster.succeeding(record.accepted)
+            var next = cluster.succeeding(record.accepted).keepingCompatibility(of: record)
             if record.ignoresSecurityContext(of: next.spec) { next.spec.pod.securityContext = nil }
             return next
         }

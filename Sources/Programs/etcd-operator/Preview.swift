@@ -25,7 +25,7 @@ struct Preview {
         guard let record = try record(wanted.name) else { return [] }
         let status = try directory.cluster(wanted.name).status()
         do throws(SpecProblem) {
-            let spec = try wanted.cluster(for: record).spec
+            let spec = try wanted.cluster(for: record).takingVersion(of: record, status).spec
             if spec == record.accepted.spec { return [] }
             let admission = Admission(programs: programs)
             return await admission.problems(of: spec, in: record, status)
@@ -46,10 +46,12 @@ struct Preview {
     /// Nil for a cluster that is not there yet.
     func forecast(of wanted: Declaration) async throws(OperatorError) -> Forecast? {
         guard let record = try record(wanted.name) else { return nil }
+        let status = try directory.cluster(wanted.name).status()
+        let declared = (try? wanted.cluster(for: record)) ?? wanted.cluster
         return Forecast(
-            of: (try? wanted.cluster(for: record)) ?? wanted.cluster,
+            of: declared.keepingCompatibility(of: record).takingVersion(of: record, status),
             for: record,
-            try directory.cluster(wanted.name).status(),
+            status,
             problems: try await problems(of: wanted),
             at: wallNow()
         )

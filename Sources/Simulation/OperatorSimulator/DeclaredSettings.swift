@@ -77,7 +77,8 @@ struct DeclaredSettings: Hashable {
         if isRefused {
             return "{ type: etcd, etcd: { binary: /bin/\(Self.refused), version: \"3.5\" } }"
         }
-        return isEtcd ? "{ type: etcd, etcd: { binary: /bin/etcd } }" : "{ type: embedded }"
+        if isEtcd { return "{ type: etcd, etcd: { binary: /bin/etcd } }" }
+        return "{ type: embedded, embedded: { compatibility: \"3.5\" } }"
     }
 
     /// A process was started with this.

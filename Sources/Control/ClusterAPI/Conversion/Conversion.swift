@@ -148,10 +148,15 @@ struct Converter {
         let version = String(text.drop { $0 == "v" })
         if binary != nil {
             set("spec.engine.etcd.version", .string(version), tree.mark)
-        } else if !"\(version).".hasPrefix("3.5.") {
+        } else if let known = EtcdVersion.embedded.first(where: {
+            "\(version).".hasPrefix("\($0.line).")
+        }) {
+            set("spec.engine.embedded.compatibility", .string(known.line), tree.mark)
+        } else {
+            let lines = EtcdVersion.embedded.map(\.line).joined(separator: ", ")
             let message =
-                "\(text) was dropped: the embedded engine is etcd 3.5; use --binary to run another "
-                + "version"
+                "\(text) was dropped: the embedded engine implements etcd \(lines); use --binary "
+                + "to run another version"
             warn(path, message, mark)
         }
     }

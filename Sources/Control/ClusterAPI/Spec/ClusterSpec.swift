@@ -4,7 +4,7 @@
 package struct ClusterSpec: Hashable, Sendable {
     /// Voting members wanted, 0 to 9; 0 keeps the data and runs nothing.
     package var replicas = 3
-    package var engine = Engine.embedded(compatibility: "3.5")
+    package var engine = Engine.embedded(compatibility: nil)
     package var storage = Storage()
     package var settings = Settings()
     package var network = Network()
@@ -40,7 +40,8 @@ package struct ClusterSpec: Hashable, Sendable {
     /// What runs as a member.
     package enum Engine: Hashable, Sendable {
         /// The `etcd-member` of this package, announcing itself as this minor version of etcd.
-        case embedded(compatibility: String)
+        /// Nil leaves that to the operator, which fills it in when it accepts the spec.
+        case embedded(compatibility: String?)
         /// An upstream etcd at this absolute path, or of this name in PATH. It must be of
         /// `version`, `3.5.1` or any of `3.5`, if that is not nil. On Kubernetes it comes from
         /// `image`, and `binary` is empty.

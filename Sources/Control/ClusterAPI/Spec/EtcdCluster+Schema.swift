@@ -120,8 +120,11 @@ extension EtcdCluster {
         .choice(
             "spec.engine.embedded.compatibility",
             optional: \.spec.embeddedCompatibility,
-            ["3.5"],
-            "The etcd minor version that members report to clients and peers."
+            EtcdVersion.embedded.map(\.line),
+            "The etcd minor version that members implement and report. Change it by one minor "
+                + "version at a time. If omitted, an existing or adopted cluster keeps its "
+                + "version, and a new one gets the newest, or 3.5 if spec.image names another "
+                + "image than the operator's."
         ),
         .text(
             "spec.engine.etcd.version",

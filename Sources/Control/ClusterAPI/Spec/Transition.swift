@@ -10,6 +10,8 @@ package struct Transition: Hashable, Sendable {
     package var program: Program?
     /// The size of the largest database, in bytes; nil when nobody knows.
     package var dbSize: Int64?
+    /// Whether a rollout will follow, which can lower the cluster version first.
+    package var allowsDowngrade = false
 
     package enum Program: Hashable, Sendable {
         case version(EtcdVersion)
@@ -33,6 +35,14 @@ package struct Transition: Hashable, Sendable {
 }
 
 extension ClusterSpec {
+    package var isEmbedded: Bool { if case .embedded = engine { true } else { false } }
+
+    /// The release that embedded members announce; nil for upstream etcd.
+    package var embeddedVersion: EtcdVersion? {
+        guard case .embedded(let compatibility) = engine else { return nil }
+        return EtcdVersion(compatibility: compatibility)
+    }
+
     /// Members that get this spec after the other also get the engine's program as it is by then.
     /// In all other cases they keep the copy that they have (safety rule 35).
     package func renewsProgram(of other: ClusterSpec) -> Bool {
@@ -91,17 +101,23 @@ extension EtcdCluster {
         },
         TransitionRule(
             "spec.engine",
-            "if the change skips an etcd minor version, downgrades to an earlier minor version, or "
-                + "upgrades to 3.6 while a member is older than 3.5.26, or to 3.7 while one is "
-                + "older than 3.6.11"
+            "if the change skips an etcd minor version, or upgrades to 3.6 while a member is older "
+                + "than 3.5.26, or to 3.7 while one is older than 3.6.11"
         ) { transition in
             guard case .version(let version)? = transition.program else { return nil }
-            let isEmbedded = if case .embedded = transition.new.engine { true } else { false }
             return VersionTable.hindrance(
                 from: transition.running,
                 to: version,
-                isEmbedded: isEmbedded
+                isEmbedded: transition.new.isEmbedded
             )
+        },
+        TransitionRule(
+            "spec.engine",
+            "if the change downgrades to etcd 3.4, or downgrades during an adoption, together with "
+                + "a change of spec.engine.type, or with upstream etcd on ephemeral storage"
+        ) { transition in
+            guard case .version(let version)? = transition.program else { return nil }
+            return VersionTable.downgradeProblem(to: version, in: transition)
         },
         TransitionRule(
             "spec.engine.etcd.version",
@@ -145,50 +161,5 @@ extension ClusterSpec {
         }
         return "\(binary) is \(found), not \(wanted); install that version, or correct "
             + "spec.engine.etcd.version or spec.engine.etcd.binary"
-    }
-}
-
-/// Which versions of etcd go together in a cluster, and so which it can be moved to while it
-/// serves.
-///
-/// A cluster has the minor version of its oldest member. That goes up when the last of the old ones
-/// has left, and never back; members of the next minor version may join, and no others (etcd's
-/// upgrade guides; safety rule 21).
-enum VersionTable {
-    /// The release that every member must have reached before an upgrade to a minor version.
-    private static let prerequisites: [String: EtcdVersion] = [
-        // With older data, 3.6 may treat a promoted member as a learner again.
-        "3.6": EtcdVersion(3, 5, 26),
-        // Required by etcd's upgrade guide for 3.7.
-        "3.7": EtcdVersion(3, 6, 11),
-    ]
-    /// What `etcd-member` speaks with.
-    private static let leastPeer = EtcdVersion(3, 5)
-
-    /// Why members of these versions take none of that one among them; nil when they do.
-    static func hindrance(
-        from running: [EtcdVersion],
-        to new: EtcdVersion,
-        isEmbedded: Bool
-    ) -> String? {
-        guard let oldest = running.min() else { return nil }
-        if new.isOfOlderLine(than: oldest) {
-            return "cannot downgrade the cluster from etcd \(oldest.line) to \(new): minor version "
-                + "downgrades are not supported"
-        }
-        if isEmbedded, oldest.isOfOlderLine(than: leastPeer) {
-            return "the embedded engine requires etcd \(leastPeer.line) or later, but the cluster "
-                + "runs \(oldest.line); upgrade to etcd \(leastPeer.line) first"
-        }
-        guard oldest.isOfOlderLine(than: new) else { return nil }
-        if !new.isNext(after: oldest) {
-            return "cannot upgrade from etcd \(oldest.line) to \(new.line): minor versions cannot "
-                + "be skipped; upgrade to \(oldest.major).\(oldest.minor + 1) first"
-        }
-        if let required = prerequisites[new.line], oldest < required {
-            return "cannot upgrade to etcd \(new.line) while a member runs \(oldest); upgrade to "
-                + "\(required) or a later \(required.line) release first"
-        }
-        return nil
     }
 }

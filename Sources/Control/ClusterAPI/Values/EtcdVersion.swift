@@ -37,7 +37,20 @@ package struct EtcdVersion: Hashable, Comparable, Sendable, CustomStringConverti
         major == other.major && minor == other.minor + 1
     }
 
-    func isOfOlderLine(than other: EtcdVersion) -> Bool {
+    package func isOfOlderLine(than other: EtcdVersion) -> Bool {
         (major, minor) < (other.major, other.minor)
+    }
+}
+
+extension EtcdVersion {
+    /// The releases that `etcd-member` can announce, oldest first.
+    package static let embedded = [oldestEmbedded, EtcdVersion(3, 6, 14), newestEmbedded]
+    /// Every release of `etcd-member` knows it, and announces it by default.
+    package static let oldestEmbedded = EtcdVersion(3, 5, 33)
+    package static let newestEmbedded = EtcdVersion(3, 7, 1)
+
+    /// The release that `etcd-member` announces with this value of `--compatibility`.
+    package init(compatibility: String?) {
+        self = Self.embedded.first { $0.line == compatibility } ?? Self.oldestEmbedded
     }
 }

@@ -25,9 +25,10 @@ extension Executor {
             throw OperatorError(.refused, "cannot adopt the cluster: \(why)", at: endpoint)
         }
         let versions = try await versions(of: addresses, in: list, at: endpoint)
-        try await checkEngine(cluster.spec, beside: versions)
+        let adopted = cluster.defaultingCompatibility(to: versions.min() ?? .oldestEmbedded)
+        try await checkEngine(adopted.spec, beside: versions)
         return try await create(
-            cluster,
+            adopted,
             members: addresses.count,
             source: source,
             replacing: planned
@@ -91,7 +92,7 @@ extension Executor {
         _ spec: ClusterSpec,
         beside versions: [EtcdVersion]
     ) async throws(OperatorError) {
-        let version = try await programs.version(of: programs.path(for: spec))
+        let version = try await programs.version(for: spec)
         let transition = Transition(
             from: spec,
             to: spec,

@@ -30,7 +30,8 @@ extension Executor {
             guard error.code == .binaryMissing else { throw error }
             lost = error
         }
-        let versions = try await dataVersions(of: name)
+        // An embedded member's version comes from its flags, whichever binary it runs.
+        let versions = launch.isEmbedded ? [] : try await dataVersions(of: name)
         // A stopped cluster cannot roll out an edit that names a usable binary, so try that too.
         let specs = [record.spec(behind: launch), record.accepted.spec]
         var obstacle = "the spec names another engine"
@@ -62,7 +63,7 @@ extension Executor {
     private func dataVersions(of name: String) async throws(OperatorError) -> [EtcdVersion] {
         // The status may be lost or damaged without harm.
         let status = try? await records.status()
-        let reported = (status?.members ?? []).compactMap { $0.version.flatMap { EtcdVersion($0) } }
+        let reported = status?.memberVersions ?? []
         guard reported.isEmpty else { return reported }
         guard let version = try await volumes.clusterVersion(in: name) else { return [] }
         return [version]
@@ -75,9 +76,7 @@ extension Executor {
     ) async -> String? {
         var transition = Transition(from: spec, to: spec, running: versions)
         do throws(OperatorError) {
-            transition.program = .version(
-                try await programs.version(of: programs.path(for: spec))
-            )
+            transition.program = .version(try await programs.version(for: spec))
         } catch {
             return error.description
         }

@@ -31,8 +31,12 @@ extension Executor {
         var predecessors = planned?.predecessors
         if planned == nil { predecessors = try await volumes.predecessors(of: cluster) }
         let slots = try await runtime.place(members: count, in: cluster.spec.network, uid: uid)
+        // An image that the spec names may be of a release that lacks the newest version.
+        let isCurrent = programs.path(for: cluster.spec) == programs.embeddedPath
         var record = ClusterRecord(
-            cluster: cluster,
+            cluster: cluster.defaultingCompatibility(
+                to: isCurrent ? .newestEmbedded : .oldestEmbedded
+            ),
             uid: uid,
             token: "\(cluster.name.name)-\(uid)",
             slots: slots,

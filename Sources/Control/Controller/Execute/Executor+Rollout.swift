@@ -9,19 +9,42 @@ extension Executor {
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
         let pinned = try targetBinary(for: target, record)
+        let version = await upstreamVersion(of: pinned, for: target.spec)
         let before = record.rollout?.target ?? record.applied
         try await changeMembers(&record) {
             $0.beginRollout(
                 to: target,
                 program: pinned.program,
                 sha256: pinned.sha256,
-                trustHash: seen.trustHash
+                trustHash: seen.trustHash,
+                version: version
             )
         }
         return .changed(
             from: "generation \(before.metadata.shownGeneration)",
             to: "generation \(target.metadata.shownGeneration)"
         )
+    }
+
+    /// Nil if the binary does not report one. Its first member then fails, and is rolled back.
+    private func upstreamVersion(
+        of pinned: PinnedBinary,
+        for spec: ClusterSpec
+    ) async -> EtcdVersion? {
+        guard !spec.isEmbedded,
+            let binary = try? programs.path(of: pinned, from: programs.path(for: spec))
+        else { return nil }
+        return try? await programs.version(of: binary)
+    }
+
+    func changeDowngrade(
+        to version: String?,
+        _ record: ClusterRecord,
+        _ seen: Observation
+    ) async throws(MemberError) -> Outcome {
+        let url = try await confirmed(record, by: seen.healthyVoters(record)).url
+        try await members.setDowngrade(to: version, through: url)
+        return .done
     }
 
     func updateMember(

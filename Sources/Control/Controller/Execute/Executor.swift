@@ -183,6 +183,14 @@ package struct Executor: Sendable {
         case .disableAuthentication: return try await disableAuthentication(seen)
 
         case .beginRollout(let target): return try await beginRollout(to: target, &record, seen)
+        case .enableDowngrade(let version):
+            return try await request { () throws(MemberError) in
+                try await changeDowngrade(to: version, record, seen)
+            }
+        case .cancelDowngrade:
+            return try await request { () throws(MemberError) in
+                try await changeDowngrade(to: nil, record, seen)
+            }
         case .update(let name): return try await updateMember(name, &record)
         case .reconfigure(let name, let keepsEngine):
             return try await reconfigure(name, keepsEngine: keepsEngine, &record)

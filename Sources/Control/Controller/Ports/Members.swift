@@ -54,6 +54,9 @@ package protocol Members: Sendable {
 
     func disarm(_ alarm: Alarm, through url: String) async throws(MemberError)
 
+    /// Enables a downgrade to a minor version such as `3.6`, or cancels it if that is nil.
+    func setDowngrade(to version: String?, through url: String) async throws(MemberError)
+
     /// Commits an entry that changes nothing. A quorum has then persisted the commit index of all
     /// earlier entries, which Raft syncs only with the next entry (`MustSync` in etcd's raft).
     func settle(through url: String) async throws(MemberError)
@@ -65,6 +68,11 @@ package protocol Members: Sendable {
 extension Members {
     /// For members that have no users, as in the simulator.
     package func requiresAuthentication(at urls: [String]) async -> Bool? { false }
+
+    /// For members that know only one version, as in the simulator.
+    package func setDowngrade(to version: String?, through url: String) async throws(MemberError) {
+        throw MemberError(.refused, "the members do not support downgrades")
+    }
 
     package func hash(
         at revision: Int64,

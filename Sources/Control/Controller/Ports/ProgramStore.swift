@@ -15,6 +15,9 @@ package protocol ProgramStore: Sendable {
     /// The etcd version that a binary reports.
     func version(of source: String) async throws(OperatorError) -> EtcdVersion
 
+    /// Why the members must be updated before the record may hold this spec; nil if they need not.
+    func updateNeeded(before spec: ClusterSpec, in record: ClusterRecord) -> String?
+
     /// Makes a copy of a binary that upgrades do not change.
     func pin(_ source: String) throws(OperatorError) -> PinnedBinary
 
@@ -25,6 +28,15 @@ package protocol ProgramStore: Sendable {
 
 extension ProgramStore {
     package func path(for spec: ClusterSpec) -> String { path(of: spec.engine) }
+
+    /// For members that never read the record.
+    package func updateNeeded(before spec: ClusterSpec, in record: ClusterRecord) -> String? { nil }
+
+    /// The etcd version that members of this spec would report. Throws if the binary cannot be run.
+    package func version(for spec: ClusterSpec) async throws(OperatorError) -> EtcdVersion {
+        let reported = try await version(of: path(for: spec))
+        return spec.embeddedVersion ?? reported
+    }
 
     /// The pinned binary of a member configuration.
     package func path(

@@ -64,6 +64,7 @@ struct DisruptionBudget {
         case .markForRemoval(let name, let departure):
             judge(name) { refusal(toMark: $0, departure) }
         case .allocateMember: refusalToAddMember
+        case .enableDowngrade: rolloutBlocker.map(holdRollout)
         // A disruptive step that is not listed above is never allowed.
         default: require(!step.isDisruptive)
         }
@@ -174,11 +175,12 @@ struct DisruptionBudget {
 
     /// A rollout is optional, so it needs a cluster with nothing else wrong or in progress.
     var refusalToRollOut: Verdict? {
-        rolloutBlocker.map { blocker in
-            .refused(
-                Note(.underway, .rolloutHeld, "\(cluster.rolloutProgress); waiting \(blocker)")
-            )
-        }
+        if let blocker = rolloutBlocker { return holdRollout(blocker) }
+        return cluster.awaitsDowngrade ? holdRollout("for etcd to lower the storage version") : nil
+    }
+
+    private func holdRollout(_ blocker: String) -> Verdict {
+        .refused(Note(.underway, .rolloutHeld, "\(cluster.rolloutProgress); waiting \(blocker)"))
     }
 
     private var rolloutBlocker: String? {

@@ -189,6 +189,10 @@ package struct Probe: Hashable, Sendable {
     package var dbSize: Int64?
     package var dbSizeInUse: Int64?
     package var version: String?
+    /// The oldest etcd that can open the member's data. Reported from etcd 3.6 on.
+    package var storageVersion: String?
+    /// Set while a downgrade is enabled. Reported from etcd 3.6 on.
+    package var downgradeTarget: String?
     package var isLearner: Bool
     /// For a member that does not respond: its port accepts or actively refuses connections, so the
     /// network path works.

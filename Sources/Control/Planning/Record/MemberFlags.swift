@@ -87,9 +87,7 @@ package struct MemberFlags {
             own.append(("auto-compaction-mode", "revision"))
             own.append(("auto-compaction-retention", "\(compaction.revisions)"))
         }
-        if case .embedded(let compatibility) = spec.engine {
-            own.append(("compatibility", compatibility))
-        }
+        if let version = spec.embeddedVersion { own.append(("compatibility", version.line)) }
         own += tlsFlags(of: member.slot)
         return (own + settings.extraArgs.map { ($0.name, $0.value) }).map { "--\($0.0)=\($0.1)" }
     }

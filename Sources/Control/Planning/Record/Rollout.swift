@@ -19,6 +19,8 @@ package struct Rollout: Hashable, Sendable, Codable {
     package var halted: String?
     /// Nil if the target uses no TLS.
     package var tls: RolloutTLS?
+    /// The etcd release that updated members report; nil if it is not known.
+    package var version: String?
 
     package init(target: EtcdCluster, goal: EtcdCluster, program: String, sha256: String) {
         self.target = target
@@ -64,19 +66,17 @@ extension ClusterRecord.Member {
     }
 }
 
-extension ClusterSpec {
-    package var isEmbedded: Bool { if case .embedded = engine { true } else { false } }
-}
-
 extension ClusterRecord {
     /// Starts a rollout to `target`, in place of any other.
     package mutating func beginRollout(
         to target: EtcdCluster,
         program: String,
         sha256: String,
-        trustHash: String?
+        trustHash: String?,
+        version: EtcdVersion? = nil
     ) {
         var next = Rollout(target: target, goal: accepted, program: program, sha256: sha256)
+        next.version = (target.spec.embeddedVersion ?? version)?.description
         next.tls = rolloutTLS(to: target.spec, trustHash: trustHash)
         rollout = next
     }

@@ -59,9 +59,13 @@ extension ClusterView {
     /// No other voter runs the member's previous etcd, so the cluster version may have been raised
     /// and that binary would be rejected (safety rule 21, version order).
     private func cannotDowngrade(_ member: MemberView) -> Bool {
-        guard let old = member.record.lastGood, !old.isEmbedded,
-            old.sha256 != member.record.launch?.sha256
-        else { return false }
+        guard let old = member.record.lastGood else { return false }
+        if let version = old.embeddedVersion {
+            return members.filter(\.votes).allSatisfy { voter in
+                voter.record.launch?.embeddedVersion.map(version.isOfOlderLine) ?? false
+            }
+        }
+        guard old.sha256 != member.record.launch?.sha256 else { return false }
         return !members.contains { other in
             other.votes && other.name != member.name && other.record.launch?.sha256 == old.sha256
         }
@@ -105,7 +109,12 @@ extension ClusterView {
         // Another user may not open the files.
         if case .diskFailure = cause, member.hasNewPod { limit = 2 }
         guard let limit, exits.streak > (timedOut ? 0 : limit) else { return nil }
-        return "failed with the new configuration: it \(cause)"
+        let failure = "failed with the new configuration: it \(cause)"
+        guard cause.saysEntryIsUnreadable, record.rollout?.version?.hasPrefix("3.7.") == true else {
+            return failure
+        }
+        return failure + "; etcd 3.7 cannot replay entries that 3.5 left in the WAL, so roll out "
+            + "3.6 with spec.settings.snapshotCount 1 first, then upgrade without that setting"
     }
 }
 

@@ -30,7 +30,7 @@ extension ClusterView {
             let hasData = member.record.hasLog || !member.directory.isBlank
             guard
                 let corrected = record.reconfiguredLaunch(of: member.record, keepsEngine: hasData),
-                corrected != member.record.launch,
+                corrected != member.record.launch, !member.wouldBeDowngraded(by: corrected),
                 let cause = failureInPod(member) ?? member.observed.exits.last?.cause.description
             else { return nil }
             let why = "\(member.name) \(cause); the spec has changed since"
@@ -132,6 +132,12 @@ extension ClusterView {
 }
 
 extension MemberView {
+    /// It would refuse its data, whose version only a healthy cluster can lower.
+    fileprivate func wouldBeDowngraded(by launch: LaunchRecord) -> Bool {
+        guard record.hasLog, let old = record.launch?.embeddedVersion else { return false }
+        return launch.embeddedVersion?.isOfOlderLine(than: old) ?? false
+    }
+
     /// Its exits suggest that it cannot run as configured, and no rollback applies.
     fileprivate var failsOnItsConfiguration: Bool {
         guard !isLeaving, update == .current, record.launch != nil, !isRunning,

@@ -53,6 +53,8 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case discarded = "Discarded"
     case diskFailure = "DiskFailure"
     case diskPressure = "DiskPressure"
+    case downgradeCanceled = "DowngradeCanceled"
+    case downgradeEnabled = "DowngradeEnabled"
     case drainBlocked = "DrainBlocked"
     case drillFailed = "DrillFailed"
     case drillPassed = "DrillPassed"

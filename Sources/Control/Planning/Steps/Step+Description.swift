@@ -39,6 +39,8 @@ extension Step: CustomStringConvertible {
         case .updateRootUsers: "update the root users"
         case .disableAuthentication: "disable authentication"
         case .beginRollout(let target): "roll out generation \(target.metadata.shownGeneration)"
+        case .enableDowngrade(let version): "enable the downgrade to etcd \(version)"
+        case .cancelDowngrade: "cancel the downgrade"
         case .update(let member): "restart \(member) with the new configuration"
         case .reconfigure(let member, _): "reconfigure \(member) from the current spec"
         case .markUpdated(let member): "mark \(member) as updated"

@@ -33,6 +33,8 @@ extension Step {
         case .updateRootUsers: .usersUpdated
         case .disableAuthentication: .authenticationDisabled
         case .beginRollout: .rolloutBegun
+        case .enableDowngrade: .downgradeEnabled
+        case .cancelDowngrade: .downgradeCanceled
         case .update: .memberStopping
         case .reconfigure: .launchCorrected
         case .markUpdated: .memberUpdated

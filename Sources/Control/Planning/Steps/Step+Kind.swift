@@ -35,6 +35,8 @@ extension Step {
         case .updateRootUsers: "UpdateRootUsers"
         case .disableAuthentication: "DisableAuthentication"
         case .beginRollout: "BeginRollout"
+        case .enableDowngrade: "EnableDowngrade"
+        case .cancelDowngrade: "CancelDowngrade"
         case .update: "UpdateMember"
         case .reconfigure: "ReconfigureMember"
         case .markUpdated: "MarkUpdated"
@@ -78,7 +80,8 @@ extension Step {
             .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery, .salvage,
             .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld, .saveReplacedData,
             .skipReplacedData, .enableAuthentication, .updateRootUsers, .disableAuthentication,
-            .reserveSeed, .prepareSeed, .releaseSeed, .releaseReplacedMembers, .deferSalvage:
+            .reserveSeed, .prepareSeed, .releaseSeed, .releaseReplacedMembers, .deferSalvage,
+            .enableDowngrade, .cancelDowngrade:
             nil
         }
     }

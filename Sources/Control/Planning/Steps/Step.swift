@@ -72,6 +72,10 @@ package enum Step: Hashable, Sendable {
     // Rollouts.
 
     indirect case beginRollout(EtcdCluster)
+    /// Have etcd lower the cluster version to this minor version.
+    case enableDowngrade(to: String)
+    /// Let the cluster version follow the members' again.
+    case cancelDowngrade
     /// Record a member's new configuration, and stop it.
     case update(member: String)
     /// Give a new configuration to a member that cannot run with its current one.
@@ -144,7 +148,7 @@ package enum Step: Hashable, Sendable {
             .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed,
             .retireOld, .saveReplacedData, .skipReplacedData, .enableAuthentication,
             .updateRootUsers, .disableAuthentication, .reserveSeed, .prepareSeed, .releaseSeed,
-            .makeRoom, .releaseReplacedMembers, .deferSalvage:
+            .makeRoom, .releaseReplacedMembers, .deferSalvage, .enableDowngrade, .cancelDowngrade:
             false
         }
     }

@@ -29,12 +29,16 @@ package struct Declaration: Hashable, Sendable {
     package func cluster(for record: ClusterRecord) throws(SpecProblem) -> EtcdCluster {
         let engine = record.accepted.spec.engine
         return try withDefaults(of: record).searchingPath(text: text, in: folder, accepted: engine)
+            .keepingCompatibility(of: record)
     }
 
     private func withDefaults(of record: ClusterRecord) throws(SpecProblem) -> EtcdCluster {
-        guard let text, let defaults = record.defaults?.wrappedValue,
-            defaults.spec != ClusterSpec()
-        else { return cluster.succeeding(record.accepted) }
+        var defaults = record.defaults?.wrappedValue
+        // Earlier releases pinned a compatibility, to which an upgraded cluster must not return.
+        defaults?.spec.engine = ClusterSpec().engine
+        guard let text, let defaults, defaults.spec != ClusterSpec() else {
+            return cluster.succeeding(record.accepted)
+        }
         let decoded = EtcdCluster.decode(text, in: folder, defaults: defaults)
         guard let wanted = decoded.resource else { throw decoded.errors[0] }
         return wanted.succeeding(record.accepted)

@@ -42,7 +42,7 @@ struct Convert: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             "The etcd binary for the members. It must be the version in the manifest.",
-            discussion: "Default: the embedded engine, which implements etcd 3.5.",
+            discussion: "Default: the embedded engine, at the same minor version.",
             valueName: "path"
         )
     )

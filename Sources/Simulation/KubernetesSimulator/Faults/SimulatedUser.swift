@@ -32,6 +32,8 @@ final class SimulatedUser {
         let options = world.options
         var spec: Object = [:]
         spec["replicas"] = .integer(Int64(replicas))
+        // The version that modeled members report.
+        spec["engine", "embedded", "compatibility"] = "3.5"
         spec["settings", "snapshotCount"] = .integer(Int64(snapshotCount))
         spec["pod", "labels", Self.revisionLabel] = .string("r\(podRevision)")
         spec["healing", "unhealthyAfter"] = .string("\(options.unhealthyAfter)s")
