@@ -11,6 +11,10 @@ enum Kind: String, Sendable, CustomStringConvertible {
     case ours
     case v3_4 = "3.4.23"
     case v3_5 = "3.5.1"
+    /// Recent enough for an upgrade to 3.6.
+    case latest3_5 = "3.5"
+    case v3_6 = "3.6"
+    case v3_7 = "3.7"
     case current
 
     /// Of the real ones the newest has to do, unless `EVERY_ENGINE` is set, as by `.ci/nightly`.
@@ -35,6 +39,7 @@ enum Kind: String, Sendable, CustomStringConvertible {
         case .ours: "\(builtPrograms())/etcd-member"
         case .v3_4: try EtcdRelease.v3_4.tool("etcd")
         case .v3_5: try EtcdRelease.v3_5.tool("etcd")
+        case .latest3_5, .v3_6, .v3_7: try EtcdReleases.tool("etcd", of: rawValue)
         case .current: try CurrentEtcd.tool("etcd")
         }
     }

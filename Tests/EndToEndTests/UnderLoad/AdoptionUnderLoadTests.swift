@@ -10,9 +10,10 @@ extension EndToEndTests.HealingUnderLoadTests {
     @Test func `a cluster that somebody else has started becomes ours, and keeps every write`()
         async throws
     {
-        var engines: [(Kind, Kind)] = [(.v3_5, .ours)]
+        var engines: [(Kind, Kind)] = [(.v3_5, .ours), (.v3_6, .ours), (.v3_7, .ours)]
         for kind in Kind.firstOrAll([.current, .v3_4]) { engines.append((kind, kind)) }
         try await sideBySide(engines) { theirs, ours in
+            _ = try theirs.program()
             let folder = try TemporaryDirectory("adopted")
             defer { folder.remove() }
             let ports = freePorts(6)
@@ -43,6 +44,9 @@ extension EndToEndTests.HealingUnderLoadTests {
             try await LoadedCluster.with(ours, fields) { loaded in
                 if theirs == .current { loaded.cluster.user = WriteLedger.root }
                 try await loaded.settle(as: LoadedCluster.names(3, 4, 5))
+                if ours == .ours {
+                    #expect(try loaded.versions() == [String(theirs.rawValue.prefix(3))])
+                }
                 // Who is off the list ends, as nobody starts it again.
                 for machine in machines { try await machine.waitForEnd() }
                 let kept = try await loaded.cluster.etcdctl("get", "before", "--print-value-only")

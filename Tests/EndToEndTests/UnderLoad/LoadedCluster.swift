@@ -23,6 +23,8 @@ final class LoadedCluster {
     let kind: Kind
     let cluster: RunningCluster
     let ledger: WriteLedger
+    /// What the next spec says of embedded members; nil leaves it out.
+    var compatibility: String?
 
     private init(_ kind: Kind, _ cluster: RunningCluster) {
         self.kind = kind
@@ -47,17 +49,19 @@ final class LoadedCluster {
         _ kind: Kind,
         replicas: Int = 3,
         _ fields: String = "",
+        compatibility: String? = nil,
         specInFolder: Bool = false,
         _ body: (LoadedCluster) async throws -> Void
     ) async throws {
         let network = "{ basePort: \(RunningCluster.nextPort()) }"
-        let text = try spec(kind, replicas, network, fields)
+        let text = try spec(kind, replicas, network, fields, compatibility)
         let loaded = LoadedCluster(
             kind,
             try await RunningCluster.start(spec: text, inFolder: specInFolder)
         )
-        loaded.respec = {
-            try spec($2 ?? kind, $0 ?? replicas, $3 ?? network, $1 ?? fields)
+        loaded.compatibility = compatibility
+        loaded.respec = { [unowned loaded] in
+            try spec($2 ?? kind, $0 ?? replicas, $3 ?? network, $1 ?? fields, loaded.compatibility)
         }
         loaded.ledger.endpoints = try loaded.cluster.endpoints()
         let ledger = loaded.ledger
@@ -94,11 +98,14 @@ final class LoadedCluster {
         _ kind: Kind,
         _ replicas: Int,
         _ network: String,
-        _ fields: String
+        _ fields: String,
+        _ compatibility: String? = nil
     ) throws -> String {
+        let options = compatibility.map { ", embedded: { compatibility: \"\($0)\" }" } ?? ""
         let engine =
             kind == .ours
-            ? "{ type: embedded }" : "{ type: etcd, etcd: { binary: \(try kind.program()) } }"
+            ? "{ type: embedded\(options) }"
+            : "{ type: etcd, etcd: { binary: \(try kind.program()) } }"
         return """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster

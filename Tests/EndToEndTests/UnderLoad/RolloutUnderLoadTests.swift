@@ -79,8 +79,9 @@ extension EndToEndTests.HealingUnderLoadTests {
     @Test func `a cluster goes from one engine to the other and keeps every write`() async throws {
         try await sideBySide([(Kind.ours, Kind.v3_5), (.v3_5, .ours)]) { from, to in
             _ = try to.program()
-            try await LoadedCluster.with(from) { loaded in
+            try await LoadedCluster.with(from, compatibility: "3.5") { loaded in
                 loaded.ledger.forgetWaits()
+                loaded.compatibility = nil
                 try loaded.edit("", to)
                 try await loaded.rolledOut(LoadedCluster.names(3, 4, 5), [])
                 for member in loaded.cluster.members() {
@@ -168,7 +169,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                 )
                 #expect(said.status == (verb == ["validate"] ? 1 : 4))
                 let text = (said.output + said.errors).split(whereSeparator: \.isWhitespace)
-                let refusal = "minor version downgrades are not supported"
+                let refusal = "minor version downgrades are supported only from 3.6 on"
                 #expect(text.joined(separator: " ").contains(refusal))
             }
             #expect(loaded.cluster.members() == running)
