@@ -43,8 +43,18 @@ extension Keyspace {
     func refusal(of request: InternalRaftRequest) -> EtcdError? {
         guard !buckets.isEmpty(.alarm) else { return nil }
         if request.usesKeys, isRaised(.corrupt) { return .corrupt }
-        if request.takesSpace, isRaised(.nospace) { return .noSpace }
+        if isRaised(.nospace), request.takesSpace(countingNested: countsNestedPuts) {
+            return .noSpace
+        }
         return nil
+    }
+
+    /// Current etcd looks into nested transactions, but 3.5.1 and our earlier releases do not. What
+    /// one member carries out all must, so the cluster version decides.
+    private var countsNestedPuts: Bool {
+        guard let version = buckets[.cluster, Array("clusterVersion".utf8)] else { return false }
+        let numbers = String(decoding: version, as: UTF8.self).split(separator: ".")
+        return !numbers.map { Int($0) ?? 0 }.lexicographicallyPrecedes([3, 6])
     }
 
     private static func row(of alarm: AlarmMember) -> [UInt8] {
@@ -58,8 +68,8 @@ extension Keyspace {
 
 extension InternalRaftRequest {
     /// Whether a member whose store is full has no room for it.
-    fileprivate var takesSpace: Bool {
-        hasPut || hasLeaseGrant || hasTxn && txn.takesSpace
+    fileprivate func takesSpace(countingNested: Bool) -> Bool {
+        hasPut || hasLeaseGrant || hasTxn && txn.takesSpace(countingNested: countingNested)
     }
 
     /// What a cluster whose members differ does not carry out any more.
@@ -70,11 +80,13 @@ extension InternalRaftRequest {
 }
 
 extension TxnRequest {
-    /// Real etcd does not look into nested transactions, and what one member carries out all must.
-    fileprivate var takesSpace: Bool {
+    fileprivate func takesSpace(countingNested: Bool) -> Bool {
         (success + failure).contains { operation in
-            if case .requestPut = operation.request { return true }
-            return false
+            switch operation.request {
+            case .requestPut: true
+            case .requestTxn(let txn): countingNested && txn.takesSpace(countingNested: true)
+            case .requestRange, .requestDeleteRange, nil: false
+            }
         }
     }
 }

@@ -21,7 +21,10 @@ extension MaintenanceService {
         switch request.action {
         case .validate: member.validateDowngrade(to: request.version, answer)
         case .enable: member.enableDowngrade(to: request.version, answer)
-        case .cancel: member.cancelDowngrade(answer)
+        case .cancel:
+            // From 3.6 on, there need not be anything to cancel.
+            let isLenient = member.configuration.serverVersion.minor >= 6
+            member.cancelDowngrade { answer(isLenient && $0 == .noInflightDowngrade ? nil : $0) }
         case .UNRECOGNIZED: reply(.failure(.unknownMethod))
         }
     }

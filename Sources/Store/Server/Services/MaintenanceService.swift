@@ -50,7 +50,10 @@ final class MaintenanceService {
         status.raftTerm = member.term.rawValue
         status.raftAppliedIndex = member.appliedIndex.rawValue
         status.isLearner = member.isLearner
-        status.errors = member.errors + self.member.keyspace.alarms.map(Alarms.text)
+        // The protobuf library of etcd 3.7 writes no space at the end.
+        let alarms = self.member.keyspace.alarms.map(Alarms.text)
+        status.errors =
+            member.errors + alarms.map { announced.client.minor >= 7 ? String($0.dropLast()) : $0 }
         if announced.client.minor >= 6 {
             status.storageVersion = member.storageVersion?.description ?? ""
             status.dbSizeQuota = member.quotaBytes ?? 0
