@@ -50,6 +50,22 @@ package enum CurrentEtcd {
     }
 }
 
+/// Builds of etcd that CI does not have. The environment variable `ETCD_RELEASES` names a directory
+/// with one subdirectory for each minor version, such as `3.7`.
+package enum EtcdReleases {
+    /// The path of `etcd`, `etcdctl` or `etcdutl`; nil if it is missing.
+    package static func program(_ name: String, of minor: String) -> String? {
+        environment("ETCD_RELEASES").flatMap { executable("\($0)/\(minor)/\(name)") }
+    }
+
+    /// Skips the calling test if the binary is missing, even with `REQUIRE_ETCD`.
+    package static func tool(_ name: String, of minor: String) throws -> String {
+        let path = program(name, of: minor)
+        if path == nil { try skip("ETCD_RELEASES does not name a directory with \(minor)/\(name)") }
+        return path ?? name
+    }
+}
+
 /// The Python environment with etcd's client libraries that `.ci/setup clients` makes. The
 /// environment variable `ETCD_VENV` names another one.
 package enum PythonClients {

@@ -13,15 +13,20 @@ final class ClientHTTP {
     private let identifiesByCertificate: (@escaping (Bool) -> Void) -> Void
 
     init(
-        _ settings: HTTPSettings,
+        _ settings: Settings,
         _ configuration: GRPCServerConfiguration,
         _ services: ClientServices,
         eventLoop: any EventLoop
     ) {
-        self.settings = settings
+        self.settings = settings.http
         gateway =
-            settings.servesGateway
-            ? Gateway(configuration, slots: services.gatewaySlots, eventLoop: eventLoop) : nil
+            settings.http.servesGateway
+            ? Gateway(
+                configuration,
+                announced: settings.announced,
+                slots: services.gatewaySlots,
+                eventLoop: eventLoop
+            ) : nil
         identifiesByCertificate = services.identifiesByCertificate
     }
 

@@ -27,7 +27,7 @@ final class ClientPort {
     init(_ services: ClientServices, _ settings: Settings, eventLoop: any EventLoop) {
         configuration = GRPCServerConfiguration(settings, router: services.router)
         routes = services.routes
-        http = ClientHTTP(settings.http, configuration, services, eventLoop: eventLoop)
+        http = ClientHTTP(settings, configuration, services, eventLoop: eventLoop)
         flushQueue = FlushQueue(eventLoop: eventLoop)
     }
 

@@ -79,8 +79,9 @@ final class GatewayCall {
 
     private func end(_ status: GRPCStatus) {
         cancel()
-        guard route.kind != .unary else { return response.send(GatewayJSON.answer(status)) }
-        let last = status.code == .ok ? "" : GatewayJSON.line(status)
-        response.endStream(with: ByteBuffer(string: last), GatewayJSON.httpStatus(status.code))
+        let dialect = gateway.dialect
+        guard route.kind != .unary else { return response.send(dialect.answer(status)) }
+        let last = status.code == .ok ? "" : dialect.line(status)
+        response.endStream(with: ByteBuffer(string: last), dialect.httpStatus(status.code))
     }
 }
