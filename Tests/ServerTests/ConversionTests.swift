@@ -89,7 +89,7 @@ extension RunningMembers {
             try log.sync()
         }
 
-        @Test(arguments: EtcdTools.all)
+        @Test(arguments: EtcdTools.all + EtcdTools.newer)
         func `a killed etcd is continued with its members and its whole log`(
             tools: EtcdTools
         ) async throws {
@@ -100,13 +100,15 @@ extension RunningMembers {
                 let learner = "http://127.0.0.1:\(FreePorts.find(1)[0])"
                 _ = try await client.memberAddLearner(peerURLs: [learner])
                 let before = try await client.memberList()
-                let locked = await #expect(throws: Fatal.self) { try await cluster.start(0) }
+                let locked = await #expect(throws: Fatal.self) {
+                    try await cluster.start(0, extra: tools.compatibility)
+                }
                 #expect(locked?.code == .locked)
                 await end(etcd, SIGKILL, cluster)
                 try appendUncommitted(to: data + "/member/wal")
                 let database = try disk.read(data + "/member/snap/db")
 
-                try await cluster.start(0)
+                try await cluster.start(0, extra: tools.compatibility)
                 #expect(try await value(of: "k11", cluster) == ["v"])
                 #expect(try await value(of: "late", cluster) == ["v"])
                 let after = try await cluster.client(0).memberList()
@@ -120,12 +122,12 @@ extension RunningMembers {
                 let again = try await spawn(tools, cluster)
                 #expect(again.wait() != 0)
                 #expect(again.output.contains("snapshot directory"), "\(again.output)")
-                try await cluster.start(0)
+                try await cluster.start(0, extra: tools.compatibility)
                 #expect(try await value(of: "k0", cluster) == ["v"])
             }
         }
 
-        @Test(arguments: EtcdTools.all)
+        @Test(arguments: EtcdTools.all + EtcdTools.newer)
         func `a directory that etcd's tool restored starts with its keys and users`(
             tools: EtcdTools
         ) async throws {
@@ -152,7 +154,7 @@ extension RunningMembers {
                     ]
                 )
 
-                try await cluster.start(0)
+                try await cluster.start(0, extra: tools.compatibility)
                 _ = try await cluster.leader()
                 let read = try ChildProcess.run(
                     tools.etcdctl,
@@ -166,7 +168,7 @@ extension RunningMembers {
             }
         }
 
-        @Test(arguments: EtcdTools.all.suffix(1))
+        @Test(arguments: Array(EtcdTools.all.suffix(1)) + EtcdTools.newer)
         func `a received database that etcd had not yet installed is used, with --wal-dir`(
             tools: EtcdTools
         ) async throws {
@@ -186,11 +188,33 @@ extension RunningMembers {
                 try disk.rename(path, to: "\(data)/member/snap/\(name).snap.db")
                 try disk.replace(path, with: stale)
 
-                let forgotten = await #expect(throws: Fatal.self) { try await cluster.start(0) }
+                let forgotten = await #expect(throws: Fatal.self) {
+                    try await cluster.start(0, extra: tools.compatibility)
+                }
                 #expect(forgotten?.code == .foreignData)
-                try await cluster.start(0, extra: flags)
+                try await cluster.start(0, extra: flags + tools.compatibility)
                 #expect(try await value(of: "k19", cluster) == ["v"])
                 #expect(try WAL.exists(on: disk, directory: data + "/member/wal.etcd"))
+            }
+        }
+
+        @Test(arguments: ["3.7"])
+        func `a directory without snap files is converted from 3_7 on`(minor: String) async throws {
+            _ = try EtcdReleases.tool("etcd", of: minor)
+            let tools = try #require(EtcdTools.newer.first { $0.version == minor })
+            try await TestCluster.with(size: 1) { cluster in
+                let etcd = try await fill(tools, cluster, keys: 12, extra: ["--snapshot-count=5"])
+                let client = await cluster.client(0)
+                try await eventually("the schema has a version") {
+                    try await client.status().storageVersion == minor + ".0"
+                }
+                await end(etcd, SIGTERM, cluster)
+                let snap = await cluster.dataDirectory(0) + "/member/snap"
+                let files = try disk.list(snap).filter { $0.hasSuffix(".snap") }
+                try #require(!files.isEmpty)
+                for name in files { try disk.removeAll("\(snap)/\(name)") }
+                try await cluster.start(0, extra: tools.compatibility)
+                #expect(try await value(of: "k11", cluster) == ["v"])
             }
         }
 
@@ -214,14 +238,16 @@ extension RunningMembers {
                 let client = await cluster.client(0)
                 for _ in 0..<4 { _ = try await client.put(PutRequest("k", "v")) }
                 await end(etcd, SIGTERM, cluster)
-                let error = await #expect(throws: Fatal.self) { try await cluster.start(0) }
+                let error = await #expect(throws: Fatal.self) {
+                    try await cluster.start(0, extra: tools.compatibility)
+                }
                 #expect(error?.what.contains("data of the v2 API") == true)
                 let data = await cluster.dataDirectory(0)
                 #expect(try disk.list(data) == ["member"])
             }
         }
 
-        @Test(arguments: EtcdTools.all.filter { $0.version.hasPrefix("3.5") })
+        @Test(arguments: EtcdTools.all.filter { $0.version.hasPrefix("3.5") } + EtcdTools.newer)
         func `one member of an etcd cluster is swapped in place`(tools: EtcdTools) async throws {
             try await TestCluster.with(size: 3) { cluster in
                 var members: [ChildProcess] = []
@@ -231,7 +257,7 @@ extension RunningMembers {
                 _ = try await other.put(PutRequest("before", "v"))
                 await end(members[0], SIGKILL, cluster)
 
-                try await cluster.start(0)
+                try await cluster.start(0, extra: tools.compatibility)
                 // From here on, a write needs the converted member.
                 members[2].signal(SIGKILL)
                 let client = await cluster.client(0)

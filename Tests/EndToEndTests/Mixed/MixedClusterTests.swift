@@ -26,6 +26,33 @@ extension EndToEndTests {
             }
         }
 
+        @Test(arguments: [Kind.v3_6, .v3_7])
+        func `leadership and snapshots go both ways with a newer release`(_ real: Kind) async throws
+        {
+            _ = try real.program()
+            let flags = [
+                "--snapshot-count=10", "--snapshot-catchup-entries=10",
+                "--strict-reconfig-check=false",
+            ]
+            try await MixedCluster.with([real], flags: { _ in flags }) { cluster in
+                let first = cluster.machines[0]
+                try await cluster.ledger.fill(300, bytes: 100, through: first.etcd)
+                try await first.waitForLog("saved snapshot to disk")
+                let compatibility = "--compatibility=\(real.rawValue)"
+                let ours = try await cluster.join(.ours, flags: flags + [compatibility])
+                #expect(ours.log.contains("applying snapshot"))
+                try await cluster.lead(ours)
+                let late = try await cluster.join(real, flags: flags)
+                #expect(late.log.contains("applied snapshot"))
+                for machine in [late, ours, first] {
+                    try await cluster.lead(machine)
+                    try await cluster.progress()
+                    try await cluster.bounce(machine)
+                }
+                #expect(try await ours.versions().cluster == real.rawValue + ".0")
+            }
+        }
+
         /// From one kind to the other, of how many members.
         struct Migration: Sendable, CustomTestStringConvertible {
             let old: Kind

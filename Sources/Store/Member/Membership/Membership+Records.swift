@@ -32,7 +32,7 @@ extension Membership {
         }
     }
 
-    private init(
+    init(
         rows: (Bucket) throws(StartError) -> [(key: [UInt8], value: [UInt8])]
     ) throws(StartError) {
         var members: [MemberInfo] = []

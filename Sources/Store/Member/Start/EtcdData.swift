@@ -11,7 +11,8 @@ import Storage
 ///
 /// etcd 3.4 and 3.5 take their membership from the v2 store in the newest `.snap` file and from the
 /// WAL after it. The database's own member records can be missing, stale or ahead of its consistent
-/// index, so they are not used.
+/// index, so they are not used. etcd 3.7 still writes that file but starts without it, from the
+/// database's records; they are used if the file is missing.
 struct EtcdData {
     let log: WAL.Contents
     /// The path of the bbolt file that matches the WAL.
@@ -56,13 +57,18 @@ struct EtcdData {
         if index > contents.hardState.commit, found.term > loggedTerm {
             throw .start(.logTooShort(last: contents.hardState.commit, applied: index))
         }
-        var members = try Self.membership(at: marker, in: snap, on: disk)
+        let recorded = try found.membership(unless: Self.snapFile(marker, in: snap), on: disk)
+        var members =
+            if let recorded { recorded } else {
+                try Self.membership(at: marker, in: snap, on: disk)
+            }
+        let replayed = recorded == nil ? index : .zero
         for entry in contents.entries {
             if entry.kind == .normal {
                 let command = EntryCommand(decoding: entry.data)
                 if case .unknown = command { throw .v2Data(path: wal) }
-                if entry.index <= index { members.replay(command) }
-            } else if entry.index <= index {
+                if entry.index <= replayed { members.replay(command) }
+            } else if entry.index <= replayed {
                 members.foresee(entry, maxLearners: maxLearners)
             }
         }
@@ -74,14 +80,19 @@ struct EtcdData {
         membership = members
     }
 
+    /// Nil for the marker at the start of a new log.
+    private static func snapFile(_ marker: WAL.Marker, in snap: String) -> String? {
+        guard marker.index > .zero else { return nil }
+        let term = paddedHexadecimal(marker.term.rawValue)
+        return "\(snap)/\(term)-\(paddedHexadecimal(marker.index.rawValue)).snap"
+    }
+
     private static func membership(
         at marker: WAL.Marker,
         in snap: String,
         on disk: any Disk
     ) throws(ConversionError) -> Membership {
-        guard marker.index > .zero else { return Membership() }
-        let term = paddedHexadecimal(marker.term.rawValue)
-        let path = "\(snap)/\(term)-\(paddedHexadecimal(marker.index.rawValue)).snap"
+        guard let path = snapFile(marker, in: snap) else { return Membership() }
         guard try disk.has(path) else { throw .badSnapFile(path: path, reason: "it is missing") }
         let bytes = try converting { () throws(DiskError) in try disk.read(path, maxSize: 1 << 30) }
         guard let snapshot = snapshot(in: bytes) else {
@@ -122,24 +133,53 @@ struct EtcdData {
     }
 }
 
-/// What the `meta` bucket of a bbolt file says about it.
+/// What the small buckets of a bbolt file say about it.
 private struct Database {
     let path: String
     let size: Int64
     let applied: LogIndex
     /// Zero before etcd 3.5.
     let term: Term
+    /// Of the buckets that hold the membership.
+    private var rows: [Bucket: [(key: [UInt8], value: [UInt8])]] = [:]
+
+    /// The member records, if etcd 3.7 or later wrote them and the `.snap` file is missing.
+    func membership(
+        unless snapFile: String?,
+        on disk: any Disk
+    ) throws(ConversionError) -> Membership? {
+        guard let snapFile, try !disk.has(snapFile),
+            let record = rows[.meta]?.first(where: { $0.key == MetaKey.storageVersion }),
+            let version = ServerVersion(String(decoding: record.value, as: UTF8.self)),
+            version >= ServerVersion(major: 3, minor: 7)
+        else { return nil }
+        do throws(StartError) {
+            return try Membership(rows: { rows[$0] ?? [] })
+        } catch {
+            throw .start(error)
+        }
+    }
 
     init(_ path: String, on disk: any Disk) throws(ConversionError) {
         let file = try converting { () throws(DiskError) in try disk.open(path, .read) }
         defer { file.close() }
         var meta = SnapshotMeta()
+        var rows = self.rows
         let used: Int64
         do throws(BoltError) {
             let reader = try BoltReader(file)
             used = reader.size
             try reader.forEachRow(of: Bucket.meta.rawValue) { key, value in
                 meta.add([UInt8](copying: key), [UInt8](copying: value))
+            }
+            rows[.meta] = meta.rows
+            for bucket in [Bucket.members, .membersRemoved, .cluster] {
+                try reader.forEachRow(of: bucket.rawValue) { key, value in
+                    rows[bucket, default: []].append(
+                        ([UInt8](copying: key), [UInt8](copying: value))
+                    )
+                    return true
+                }
             }
         } catch {
             throw .snapshot(.file(error))
@@ -156,6 +196,7 @@ private struct Database {
             throw .snapshot(error)
         }
         self.path = path
+        self.rows = rows
         size = used
         applied = summary.consistentIndex
         term = summary.term
