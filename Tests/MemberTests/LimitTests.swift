@@ -24,6 +24,31 @@ import Testing
         return world
     }
 
+    @Test(arguments: [(false, 8, true), (true, 8, false), (true, 20, true)])
+    func `with priority, a revocation may exceed the unapplied limit twofold`(
+        hasPriority: Bool,
+        backlog: Int,
+        isRefused: Bool
+    ) throws {
+        let lone = try LoneMember {
+            $0.limits.unappliedEntries = 4
+            $0.limits.entriesPerTurn = 1
+            $0.limits.prioritizesRevocations = hasPriority
+        }
+        lone.tick(30)
+        let member = lone.member
+        var (put, revocation) = (InternalRaftRequest(), InternalRaftRequest())
+        put.put.key = Data("k".utf8)
+        revocation.leaseRevoke.id = 1
+        for _ in 0..<backlog { member.propose(put) { _ in } }
+        while member.committedIndex <= member.appliedIndex + 4, lone.takeTurn() {}
+        var refused = 0
+        member.propose(put) { _ in refused += 1 }
+        #expect(refused == 1)
+        member.propose(revocation) { _ in refused += 1 }
+        #expect(refused == (isRefused ? 2 : 1))
+    }
+
     @Test func `a request that is too large is refused`() throws {
         let world = try single(WorldOptions())
         let write = world.put("k", String(repeating: "v", count: 1_572_864), on: 0)

@@ -50,6 +50,32 @@ extension RunningMembers {
             }
         }
 
+        @Test func `a start defragments if that frees the threshold`() async throws {
+            try await TestCluster.with(size: 1) { cluster in
+                try await cluster.start(0)
+                let client = await cluster.client(0)
+                let value = String(repeating: "v", count: 1 << 20)
+                for _ in 0..<4 { _ = try await client.put(PutRequest("k", value)) }
+                var compaction = CompactionRequest()
+                compaction.revision = try await client.put(PutRequest("k", "v")).header.revision
+                compaction.physical = true
+                _ = try await client.compact(compaction)
+                let scrape = try await Scrape(port: await cluster.clientPort(0))
+                let total = "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count"
+                #expect(scrape.sum(total) == 1)
+                for (megabytes, isDefragmented) in [(100, false), (1, true)] {
+                    await cluster.kill(0)
+                    let flag = "--bootstrap-defrag-threshold-megabytes=\(megabytes)"
+                    try await cluster.start(0, extra: [flag])
+                    _ = try await cluster.leader()
+                    let restarted = await cluster.client(0)
+                    let size = try await restarted.status().dbSize
+                    #expect((size < 1 << 20) == isDefragmented, "\(size) bytes")
+                    #expect(try await restarted.range(RangeRequest("k")).values == ["v"])
+                }
+            }
+        }
+
         @Test func `a put that fills most of the quota is counted once`() async throws {
             try await TestCluster.with(size: 1) { cluster in
                 try await cluster.start(0, extra: ["--quota-backend-bytes=1920204"])

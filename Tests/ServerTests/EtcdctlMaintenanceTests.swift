@@ -26,6 +26,18 @@ struct EtcdTools: Sendable, CustomTestStringConvertible {
         else { return nil }
         return EtcdTools(version: release.rawValue, etcd: etcd, etcdctl: etcdctl, files: files)
     }
+
+    /// 3.6 and 3.7, if `ETCD_RELEASES` has them.
+    static let newer: [EtcdTools] = ["3.6", "3.7"].compactMap { minor in
+        guard let etcd = EtcdReleases.program("etcd", of: minor),
+            let etcdctl = EtcdReleases.program("etcdctl", of: minor),
+            let files = EtcdReleases.program("etcdutl", of: minor)
+        else { return nil }
+        return EtcdTools(version: minor, etcd: etcd, etcdctl: etcdctl, files: files)
+    }
+
+    /// The flags with which etcd-member takes the place of this release.
+    var compatibility: [String] { version < "3.6" ? [] : ["--compatibility=\(version)"] }
 }
 
 extension RunningMembers {

@@ -100,6 +100,7 @@ extension RunningMembers {
             #expect(failed == nil)
             _ = try await client.defragment(timeout: .seconds(20))
             _ = try await PlainHTTP.get("/health?serializable", port: cluster.clientPorts[0])
+            _ = try await PlainHTTP.get("/livez", port: cluster.clientPorts[0])
             try await cluster.expect("etcd_debugging_mvcc_events_total", reaches: 4, on: 0)
 
             let scrape = try await cluster.scrape(0)
@@ -123,6 +124,15 @@ extension RunningMembers {
                 ("etcd_mvcc_txn_total", [:], 1),
                 ("etcd_disk_backend_defrag_duration_seconds_count", [:], 1),
                 ("etcd_server_health_success", [:], 1),
+                ("etcd_server_healthcheck", ["type": "livez"], 1),
+                ("etcd_server_healthchecks_total", ["status": "success"], 1),
+                ("etcd_server_client_requests_total", ["type": "stream"], 1),
+                ("etcd_server_request_duration_seconds_count", ["type": "Put"], 3),
+                ("etcd_server_request_duration_seconds_count", ["type": "ReadonlyTxn"], 1),
+                ("etcd_server_range_duration_seconds_count", ["success": "true"], 1),
+                ("etcd_server_range_duration_seconds_count", ["success": "false"], 1),
+                ("etcd_server_apply_duration_seconds_count", ["op": "Put"], 3),
+                ("etcd_server_feature_enabled", ["name": "PriorityRequest"], 0),
             ]
             for (name, labels, value) in expected {
                 #expect(scrape.sum(name, labels) == value, "\(name) \(labels)")
@@ -153,7 +163,9 @@ extension RunningMembers {
                 ("etcd_network_peer_received_bytes_total", 100),
                 ("etcd_mvcc_db_total_size_in_use_in_bytes", 4_096),
                 ("process_resident_memory_bytes", 1e6), ("process_open_fds", 5),
-                ("process_max_fds", 64),
+                ("process_max_fds", 64), ("etcd_network_known_peers", 3),
+                ("etcd_disk_wal_write_bytes_total", 100),
+                ("etcd_debugging_lease_ttl_total_sum", 600),
             ]
             for (name, least) in minimums {
                 try await cluster.expect(name, reaches: least, on: index)
@@ -223,11 +235,14 @@ extension RunningMembers {
             "grpc_server_started_total", "process_resident_memory_bytes",
         ]
 
-        /// Prefixes of families that etcd 3.5.1 exports only after a failure or a snapshot, and of
-        /// one that only 3.4 has.
+        /// Prefixes of families that etcd 3.5.1 exports only after a failure or a snapshot, of one
+        /// that only 3.4 has, and of those that came later.
         private static let usuallyAbsent = [
             "etcd_network_snapshot_", "etcd_network_disconnected_peers_total",
             "etcd_network_peer_sent_failures_total", "etcd_debugging_mvcc_db_total_size_in_bytes",
+            "etcd_network_known_peers", "etcd_server_feature_enabled", "etcd_server_healthcheck",
+            "etcd_server_range_duration_seconds", "etcd_server_request_duration_seconds",
+            "etcd_server_client_requests_total",
         ]
 
         @Test func `every family has etcd's name, type, labels and buckets`() async throws {

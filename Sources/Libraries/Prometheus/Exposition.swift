@@ -32,7 +32,7 @@ package struct Exposition {
     }
 
     package mutating func add(histogram: Histogram, _ labels: Labels = []) {
-        let bounds = histogram.bounds.map(Self.number) + ["+Inf"]
+        let bounds = histogram.bounds.map(Self.bound) + ["+Inf"]
         var total: UInt64 = 0
         for (bound, count) in zip(bounds, histogram.counts) {
             total += count
@@ -83,6 +83,16 @@ package struct Exposition {
     private static func number(_ value: Double) -> String {
         guard let whole = Int64(exactly: value) else { return value.description }
         return String(whole)
+    }
+
+    /// Go's client writes whole bounds from a million on with an exponent: `1.048576e+06`.
+    private static func bound(_ value: Double) -> String {
+        guard value >= 1e6, let whole = Int64(exactly: value) else { return number(value) }
+        let digits = String(whole)
+        var fraction = digits.dropFirst()
+        while fraction.last == "0" { fraction.removeLast() }
+        let exponent = String(100 + digits.count - 1).dropFirst()
+        return "\(digits.prefix(1))\(fraction.isEmpty ? "" : ".")\(fraction)e+\(exponent)"
     }
 
     private static func escaped(_ value: String) -> String {

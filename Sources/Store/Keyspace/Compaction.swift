@@ -44,6 +44,7 @@ extension Keyspace {
         let slice = index.compact(at: work.revision, from: work.next, limit: compactionBatchLimit)
         pending.delete(slice.dead)
         counters.compactedRevisions += slice.dead.count
+        counters.compactionSlices += 1
         if let next = slice.next {
             work.next = next
             compaction = work

@@ -10,6 +10,7 @@ package struct KeyspaceCounters: Sendable {
     package internal(set) var transactions = 0
     /// Revisions of keys that compactions removed.
     package internal(set) var compactedRevisions = 0
+    package internal(set) var compactionSlices = 0
     package internal(set) var leasesGranted = 0
     package internal(set) var leasesRevoked = 0
 }

@@ -19,7 +19,9 @@ extension Member {
         asLeader: Bool = false,
         reply: @escaping (Result<ApplyResponse, EtcdError>) -> Void
     ) {
-        if let error = overload { return reply(.failure(error)) }
+        if let error = overload(isRevocation: request.hasLeaseRevoke) {
+            return reply(.failure(error))
+        }
         guard quota.allows(request, size: spaceTaken) else {
             return raiseSpaceAlarm { reply(.failure(.noSpace)) }
         }
@@ -64,9 +66,10 @@ extension Member {
 
     /// Why nothing more is taken at present: what is committed waits to be applied, or what is
     /// pending fills the memory meant for it.
-    private var overload: EtcdError? {
+    private func overload(isRevocation: Bool) -> EtcdError? {
         let unapplied = raftStatus.commit.rawValue - appliedIndex.rawValue
-        if unapplied > configuration.limits.unappliedEntries { return .tooManyRequests }
+        let factor: UInt64 = isRevocation && configuration.limits.prioritizesRevocations ? 2 : 1
+        if unapplied > factor * configuration.limits.unappliedEntries { return .tooManyRequests }
         let pending = proposals.byteCount + keyspace.backlogBytes
         return pending > configuration.limits.pendingBytes ? .tooManyRequests : nil
     }

@@ -83,6 +83,8 @@ package struct MemberConfiguration: Sendable {
     package struct Limits: Sendable {
         /// Entries committed and not yet applied.
         package var unappliedEntries: UInt64 = 5_000
+        /// Whether lease revocations are accepted up to twice as many: etcd's `PriorityRequest`.
+        package var prioritizesRevocations = false
         /// Bytes of proposals and of writes that the backend does not have yet.
         package var pendingBytes = 64 << 20
         /// Entries applied in one turn of the loop.

@@ -21,10 +21,11 @@ extension Member {
     /// Proposals of this member that are not applied yet.
     package var pendingProposals: Int { waiters.count }
 
-    /// Continues the counts of the member that this one replaces after a snapshot.
+    /// Continues the counts and timings of the member that this one replaces after a snapshot.
     package func inheritCounters(from former: Member) {
         counters = former.counters
         keyspace.counters = former.keyspace.counters
+        applyObserver = former.applyObserver
     }
 
     func fail(_ waiter: Waiters.Waiter, with error: EtcdError) {

@@ -14,11 +14,29 @@ package final class MethodMetrics {
     /// Indexed by status code.
     private var ended = [Int](repeating: 0, count: GRPCCode.allCases.count)
     private let isTimed: Bool
+    private let onStart: ((ServerCall) -> Void)?
+    private let onEnd: ((ServerCall, Outcome) -> Void)?
+    private var lastSentSize = 0
 
-    /// Without a histogram, calls never read the clock.
-    package init(durations: Histogram?) {
+    /// How a call ended.
+    package struct Outcome {
+        package let code: GRPCCode
+        package let seconds: Double
+        /// The size of a unary call's response; 0 if it failed.
+        package let responseSize: Int
+    }
+
+    /// Without a histogram and `onEnd`, calls never read the clock. A unary call still has its
+    /// request in `onEnd`.
+    package init(
+        durations: Histogram?,
+        onStart: ((ServerCall) -> Void)? = nil,
+        onEnd: ((ServerCall, Outcome) -> Void)? = nil
+    ) {
         self.durations = durations
-        isTimed = durations != nil
+        self.onStart = onStart
+        self.onEnd = onEnd
+        isTimed = durations != nil || onEnd != nil
     }
 
     /// The number of calls that ended with this code.
@@ -45,6 +63,7 @@ package final class MethodMetrics {
         started += 1
         call.metrics = self
         if isTimed { call.startTime = .now() }
+        onStart?(call)
     }
 
     func received(_ message: ByteBuffer) {
@@ -55,12 +74,16 @@ package final class MethodMetrics {
     func sent(_ message: OutgoingMessage) {
         messagesSent += 1
         bytesSent += message.size
+        lastSentSize = message.size
     }
 
     func finished(_ call: ServerCall, _ code: GRPCCode) {
         ended[code.rawValue] += 1
         guard let start = call.startTime else { return }
         let elapsed: TimeAmount = NIODeadline.now() - start
-        durations?.observe(Double(elapsed.nanoseconds) / 1e9)
+        let seconds = Double(elapsed.nanoseconds) / 1e9
+        durations?.observe(seconds)
+        let size = code == .ok ? lastSentSize : 0
+        onEnd?(call, Outcome(code: code, seconds: seconds, responseSize: size))
     }
 }

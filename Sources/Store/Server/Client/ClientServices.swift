@@ -25,11 +25,21 @@ extension ClientServices {
             auth: AuthService(calls, bcryptCost: settings.auth.bcryptCost),
             lease: LeaseService(calls)
         )
+        let slow = SlowRequestLog(settings, logger: loop.logger)
+        let applies = ApplyTimings(slow)
+        loop.member.applyObserver = applies
         let measured = MeasuredRouter(
             LayeredRouter(over: GRPCServerConfiguration(settings, router: base), calls),
-            timesCalls: settings.hasExtensiveMetrics
+            timesCalls: settings.hasExtensiveMetrics,
+            requests: RequestTimings(slow)
         )
-        let metrics = MetricsEndpoint(loop: loop, watches: watches, router: measured)
+        let metrics = MetricsEndpoint(
+            loop: loop,
+            watches: watches,
+            router: measured,
+            applies: applies,
+            gates: settings.gates
+        )
         router = measured
         gatewaySlots = GatewaySlots(limit: settings.maxConcurrentStreams)
         routes = HealthEndpoints(loop: loop, announced: settings.announced, metrics: metrics).answer

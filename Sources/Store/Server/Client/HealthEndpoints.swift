@@ -40,7 +40,8 @@ final class HealthEndpoints {
                 return reply(.notFound)
             }
             let isVerbose = !query.values("verbose").isEmpty
-            onGet(head, reply) { self.probe(checks, isVerbose: isVerbose, reply) }
+            let type = parts[0].hasPrefix("/livez") ? "livez" : "readyz"
+            onGet(head, reply) { self.probe(type, checks, isVerbose: isVerbose, reply) }
         }
     }
 
@@ -113,6 +114,7 @@ final class HealthEndpoints {
     }
 
     private func probe(
+        _ type: String,
         _ wanted: [Check],
         isVerbose: Bool,
         _ reply: @escaping (HTTPAnswer) -> Void
@@ -120,6 +122,7 @@ final class HealthEndpoints {
         var lines: [String] = []
         var isWell = true
         func note(_ check: Check, _ problem: String?) {
+            metrics.checks.note(check.rawValue, of: type, hasPassed: problem == nil)
             isWell = isWell && problem == nil
             let outcome = problem.map { "failed: \($0)" } ?? "ok"
             lines.append("[\(problem == nil ? "+" : "-")]\(check.rawValue) \(outcome)\n")

@@ -1,8 +1,8 @@
 /// What `--feature-gates` turns on or off, and 3.5's flags of the same features.
 struct FeatureGates {
-    private enum Stage {
-        case alpha
-        case beta
+    private enum Stage: String {
+        case alpha = "ALPHA"
+        case beta = "BETA"
     }
 
     private struct Gate {
@@ -41,6 +41,7 @@ struct FeatureGates {
             oldFlag: "experimental-enable-lease-checkpoint-persist",
             hasEffect: true
         ),
+        Gate(name: "PriorityRequest", stage: .alpha, hasEffect: true),
         Gate(name: "SetMemberLocalAddr", stage: .alpha),
         Gate(name: "StopGRPCServiceOnDefrag", stage: .alpha),
         Gate(name: "TxnModeWriteWithSharedBuffer", stage: .beta),
@@ -71,6 +72,11 @@ struct FeatureGates {
         case .alpha: return values[name] ?? values["AllAlpha"] ?? false
         case .beta: return values[name] ?? values["AllBeta"] ?? true
         }
+    }
+
+    /// The gates that have an effect here.
+    var effective: [(name: String, stage: String, isOn: Bool)] {
+        Self.known.filter(\.hasEffect).map { ($0.name, $0.stage.rawValue, isOn($0.name)) }
     }
 
     private mutating func read(_ text: String) throws(Fatal) {

@@ -46,15 +46,12 @@ extension FlagTable {
     private static let bothNames: [(String, Flag.Kind, String)] = [
         // Deleting yields to requests after every batch, so it need not sleep.
         ("compaction-sleep-interval", .duration, "10ms"),
-        ("warning-apply-duration", .duration, "100ms"),
-        ("warning-unary-request-duration", .duration, "300ms"),
         ("downgrade-check-time", .duration, "5s"),
         ("memory-mlock", .boolean, "false"),
         ("distributed-tracing-address", .text, "localhost:4317"),
         ("distributed-tracing-service-name", .text, "etcd"),
         ("distributed-tracing-instance-id", .text, ""),
         ("distributed-tracing-sampling-rate", .unsigned, "0"),
-        ("bootstrap-defrag-threshold-megabytes", .unsigned, "0"),
         ("stop-grpc-service-on-defrag", .boolean, "false"),
     ]
 

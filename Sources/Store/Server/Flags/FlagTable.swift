@@ -202,6 +202,18 @@ package enum FlagTable {
             "etcd 3.5 name for --compaction-batch-limit."
         ),
         Flag(
+            "bootstrap-defrag-threshold-megabytes",
+            .unsigned,
+            "0",
+            "Defragment at startup if that frees at least this many MiB; 0 disables it."
+        ),
+        Flag(
+            "experimental-bootstrap-defrag-threshold-megabytes",
+            .unsigned,
+            "0",
+            "etcd 3.5 name for --bootstrap-defrag-threshold-megabytes."
+        ),
+        Flag(
             "experimental-initial-corrupt-check",
             .boolean,
             "false",
@@ -263,6 +275,30 @@ package enum FlagTable {
             "Log level: debug, info, warn, error, panic or fatal."
         ),
         Flag("log-format", .oneOf(["json", "console"]), "json", "Log format: json or console."),
+        Flag(
+            "warning-unary-request-duration",
+            .duration,
+            "300ms",
+            "Log unary requests that take longer than this."
+        ),
+        Flag(
+            "experimental-warning-unary-request-duration",
+            .duration,
+            "300ms",
+            "etcd 3.5 name for --warning-unary-request-duration."
+        ),
+        Flag(
+            "warning-apply-duration",
+            .duration,
+            "100ms",
+            "Log commands and reads that take longer than this to apply."
+        ),
+        Flag(
+            "experimental-warning-apply-duration",
+            .duration,
+            "100ms",
+            "etcd 3.5 name for --warning-apply-duration."
+        ),
         Flag("metrics", .text, "basic", "Set to extensive to add histograms of gRPC latency."),
     ]
 

@@ -52,6 +52,13 @@ package struct Settings: Sendable {
     package var maxLearners: Int
     /// Whether gRPC calls are timed.
     var hasExtensiveMetrics: Bool
+    /// A unary call that takes longer is logged.
+    package var slowRequestNanoseconds: Int64
+    /// A command or a read that takes longer is logged.
+    package var slowApplyNanoseconds: Int64
+    /// The backend is defragmented at start if that frees so much; 0 is never.
+    package var bootstrapDefragBytes: Int64
+    var gates: FeatureGates
     package var leaseCheckpoint: Bool
     package var leaseCheckpointPersist: Bool
     var auth: AuthSettings
@@ -116,7 +123,7 @@ extension Settings {
         let batchLimit = try flags.value(ofBothNames: "compaction-batch-limit")
         // etcd takes 0 (and less) for its default.
         compactionBatchLimit = Int(batchLimit).flatMap { $0 > 0 ? $0 : nil } ?? 1_000
-        let gates = try FeatureGates(flags)
+        gates = try FeatureGates(flags)
         initialCorruptCheck = gates.isOn("InitialCorruptCheck")
         let checkTime = try flags.value(ofBothNames: "corrupt-check-time")
         corruptCheckNanoseconds = FlagValue.nanoseconds(checkTime) ?? 0
@@ -126,6 +133,10 @@ extension Settings {
         strictReconfigCheck = flags.isOn("strict-reconfig-check")
         maxLearners = try flags.count(ofBothNames: "max-learners")
         hasExtensiveMetrics = flags.value("metrics") == "extensive"
+        slowRequestNanoseconds = try flags.threshold("warning-unary-request-duration")
+        slowApplyNanoseconds = try flags.threshold("warning-apply-duration")
+        let megabytes = try flags.count(ofBothNames: "bootstrap-defrag-threshold-megabytes")
+        bootstrapDefragBytes = Int64(megabytes) << 20
 
         leaseCheckpoint = gates.isOn("LeaseCheckpoint")
         leaseCheckpointPersist = gates.isOn("LeaseCheckpointPersist")
@@ -262,6 +273,13 @@ extension FlagParser {
 
     fileprivate func value(ofBothNames new: String) throws(Fatal) -> String {
         value(try name(ofBothNames: new))
+    }
+
+    /// A duration with two names, for which 0 selects the default.
+    fileprivate func threshold(_ new: String) throws(Fatal) -> Int64 {
+        let given = nanoseconds(try name(ofBothNames: new))
+        let fallback = FlagTable.flag(named: new).flatMap { FlagValue.nanoseconds($0.fallback) }
+        return given > 0 ? given : fallback ?? 0
     }
 
     /// Which of the two names is given.

@@ -133,7 +133,9 @@ extension MemberLoop {
     func hashKV(at revision: Int64, _ done: @escaping (Result<KeyspaceHash, EtcdError>) -> Void) {
         if let known = compactionHashes[revision] { return done(.success(known)) }
         let hasSlot = views.take {
+            let start = NIODeadline.now()
             let done = { (result: Result<KeyspaceHash, EtcdError>) in
+                self.backend.timings.revisionHashes.observe(start.secondsAgo)
                 self.views.release()
                 done(result)
             }
@@ -176,8 +178,9 @@ extension MemberLoop {
         let hasSlot = views.take {
             self.flushBackend {
                 self.perform {
-                    let revision = self.member.keyspace.revision
+                    let (revision, start) = (self.member.keyspace.revision, NIODeadline.now())
                     self.readView({ view throws(BackendError) in try StoreHash.run(on: view) }) {
+                        self.backend.timings.storeHashes.observe(start.secondsAgo)
                         self.views.release()
                         done($0.map { ($0, revision) })
                     }

@@ -41,8 +41,7 @@ final class MemberLoop {
     /// Left out since the last tick.
     private var missedTicks = 0
     private(set) var lateHeartbeats = 0
-    /// Turns that applied entries and took over 100 ms, etcd's threshold.
-    private(set) var slowApplies = 0
+    private(set) var compactionTimings = CompactionTimings()
     private var backendTimer: Scheduled<Void>?
     var isBackendDue = false
     /// Requests and messages since the last turn: what would have to wait for an inline sync.
@@ -305,9 +304,9 @@ final class MemberLoop {
         while true {
             let due = isBackendDue && !isCommitting
             if due { isBackendDue = false }
-            let (start, applied) = (NIODeadline.now(), member.appliedIndex)
+            let start = NIODeadline.now()
             let turn = member.turn(backendDue: due)
-            if member.appliedIndex > applied, start.secondsAgo > 0.1 { slowApplies += 1 }
+            compactionTimings.noteTurn(since: start, member.keyspace)
             if let index = turn.lostUpTo { return fail(.lostEntries(upTo: index)) }
             if !turn.changes.isEmpty { onChanges?(turn.changes) }
             if !turn.earlyChanges.isEmpty { onEarlyChanges?(turn.earlyChanges) }

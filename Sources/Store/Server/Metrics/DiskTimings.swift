@@ -21,6 +21,9 @@ final class DiskTimings: Sendable {
     let commits = Durations(doublingFrom: 0.001, count: 14)
     let defragmentations = Durations(doublingFrom: 0.1, count: 13)
     let snapshots = Durations(doublingFrom: 0.01, count: 17)
+    let storeHashes = Durations(doublingFrom: 0.01, count: 15)
+    let revisionHashes = Durations(doublingFrom: 0.01, count: 15)
+    let walBytes = Atomic<Int64>(0)
 
     func export(to out: inout Exposition) {
         out.histogram(
@@ -42,6 +45,21 @@ final class DiskTimings: Sendable {
             "etcd_disk_backend_snapshot_duration_seconds",
             snapshots.histogram,
             "Time to send a snapshot to a client."
+        )
+        out.histogram(
+            "etcd_mvcc_hash_duration_seconds",
+            storeHashes.histogram,
+            "Time to hash the backend."
+        )
+        out.histogram(
+            "etcd_mvcc_hash_rev_duration_seconds",
+            revisionHashes.histogram,
+            "Time to hash the keys up to a revision."
+        )
+        out.gauge(
+            "etcd_disk_wal_write_bytes_total",
+            walBytes.load(ordering: .relaxed),
+            "Bytes of records written to the WAL."
         )
     }
 }

@@ -11,6 +11,8 @@ final class MeasuredRouter: GRPCRouter {
 
     private let base: any GRPCRouter
     private let timesCalls: Bool
+    private let requests: RequestTimings
+    private let clients = ClientVersions()
     /// By path. Only methods that exist get an entry, so clients cannot create series at will.
     private var entries: [String: Entry] = [:]
 
@@ -25,8 +27,9 @@ final class MeasuredRouter: GRPCRouter {
     ]
     private static let durationBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-    init(_ base: any GRPCRouter, timesCalls: Bool) {
+    init(_ base: any GRPCRouter, timesCalls: Bool, requests: RequestTimings) {
         self.base = base
+        self.requests = requests
         self.timesCalls = timesCalls
         for path in Self.common + Self.bidirectional { _ = method(path) }
     }
@@ -50,7 +53,13 @@ final class MeasuredRouter: GRPCRouter {
             ("grpc_type", type),
         ]
         let durations = timesCalls ? Histogram(bounds: Self.durationBounds) : nil
-        let entry = Entry(labels: labels, metrics: MethodMetrics(durations: durations))
+        let isUnary = type == "unary"
+        let metrics = MethodMetrics(
+            durations: durations,
+            onStart: { [clients] in clients.count($0.metadata, isUnary: isUnary) },
+            onEnd: isUnary ? requests.observer(of: path) : nil
+        )
+        let entry = Entry(labels: labels, metrics: metrics)
         entries[path] = entry
         return entry
     }
@@ -79,6 +88,8 @@ final class MeasuredRouter: GRPCRouter {
             methods.reduce(0) { $0 + $1.metrics.bytesSent },
             "Bytes of messages sent to gRPC clients."
         )
+        clients.export(to: &out)
+        requests.export(to: &out)
         guard timesCalls else { return }
         out.begin("grpc_server_handling_seconds", .histogram, "Duration of calls.")
         for method in methods {

@@ -14,8 +14,19 @@ final class MetricsEndpoint {
     private let process = ProcessMetrics()
     private var healthSuccesses = 0
     private var healthFailures = 0
+    private let applies: ApplyTimings
+    private let gates: FeatureGates
+    let checks = HealthCheckMetrics()
 
-    init(loop: MemberLoop, watches: WatchService, router: MeasuredRouter) {
+    init(
+        loop: MemberLoop,
+        watches: WatchService,
+        router: MeasuredRouter,
+        applies: ApplyTimings,
+        gates: FeatureGates
+    ) {
+        self.applies = applies
+        self.gates = gates
         self.loop = loop
         self.watches = watches
         self.router = router
@@ -34,6 +45,9 @@ final class MetricsEndpoint {
         exportStore(to: &out)
         exportOperations(to: &out)
         exportLeasesAndWatches(to: &out)
+        checks.export(to: &out)
+        applies.export(to: &out)
+        loop.compactionTimings.export(to: &out)
         loop.backend.timings.export(to: &out)
         PeerMetrics.export(loop.transport.metrics, local: loop.member.memberID, to: &out)
         router.export(to: &out)
@@ -49,6 +63,14 @@ final class MetricsEndpoint {
         out.add(1, [("server_id", member.memberID.description)])
         out.begin("etcd_server_version", .gauge, "The announced version, as a label; always 1.")
         out.add(1, [("server_version", member.configuration.serverVersion.description)])
+        out.begin("etcd_server_feature_enabled", .gauge, "Whether a feature gate is enabled.")
+        for gate in gates.effective {
+            out.add(gate.isOn ? 1 : 0, [("name", gate.name), ("stage", gate.stage)])
+        }
+        out.begin("etcd_network_known_peers", .gauge, "The cluster's members, as labels; always 1.")
+        for peer in member.membership.members {
+            out.add(1, [("Local", member.memberID.description), ("Remote", peer.id.description)])
+        }
         guard let version = member.membership.clusterVersion else { return }
         out.begin("etcd_cluster_version", .gauge, "The cluster version, as a label; always 1.")
         out.add(1, [("cluster_version", "\(version.major).\(version.minor)")])
@@ -92,11 +114,6 @@ final class MetricsEndpoint {
         let counters = loop.member.counters
         out.counter("etcd_server_health_success", healthSuccesses, "Passed /health checks.")
         out.counter("etcd_server_health_failures", healthFailures, "Failed /health checks.")
-        out.counter(
-            "etcd_server_slow_apply_total",
-            loop.slowApplies,
-            "Batches of entries that took over 100 ms to apply."
-        )
         out.counter(
             "etcd_server_heartbeat_send_failures_total",
             loop.lateHeartbeats,

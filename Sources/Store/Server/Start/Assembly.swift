@@ -42,6 +42,9 @@ final class Assembly {
         let replica = try Replica(opening: plan, isForced: isForced)
         identity = replica.identity
         try plan.directory.stamp(identity)
+        if settings.bootstrapDefragBytes > 0 {
+            try replica.defragment(ifFreeing: settings.bootstrapDefragBytes, plan.logger)
+        }
         loop = MemberLoop(
             eventLoop: plan.eventLoop,
             replica: replica,

@@ -5,6 +5,7 @@ import LMDBStore
 import Logging
 import Member
 import Storage
+import Synchronization
 
 /// A member on its files, with the threads that write them. It is opened when the process starts,
 /// and again when a snapshot has taken the place of what the files held.
@@ -44,7 +45,8 @@ struct Replica {
             log = LogWriter(
                 wal: unsafe wal,
                 name: settings.name,
-                onSync: Self.syncReporter(plan.diskTimings, plan.logger)
+                onSync: Self.syncReporter(plan.diskTimings, plan.logger),
+                onWrite: { plan.diskTimings.walBytes.add($0, ordering: .relaxed) }
             )
             backend = BackendThread(rows, timings: plan.diskTimings)
         } catch {
@@ -156,6 +158,7 @@ struct Replica {
         configuration.maxLearners = settings.maxLearners
         configuration.leaseCheckpoint = settings.leaseCheckpoint
         configuration.leaseCheckpointPersist = settings.leaseCheckpointPersist
+        configuration.limits.prioritizesRevocations = settings.gates.isOn("PriorityRequest")
         configuration.simpleTokenSeconds = settings.auth.simpleTokenSeconds
         return configuration
     }

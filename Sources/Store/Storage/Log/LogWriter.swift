@@ -40,15 +40,19 @@ package final class LogWriter: Sendable {
     private let spare: SpareSegment
     private let threads: Threads
     private let onSync: @Sendable (Double) -> Void
+    private let onWrite: @Sendable (Int64) -> Void
 
     /// Starts the threads. The log must not be used by anybody else from now on.
     ///
-    /// `onSync` gets the seconds that each sync took, on the thread that waited for it.
+    /// `onSync` gets the seconds that each sync took, on the thread that waited for it, and
+    /// `onWrite` the bytes of each write.
     package init(
         wal: sending WAL,
         name: String,
-        onSync: @escaping @Sendable (Double) -> Void = { _ in }
+        onSync: @escaping @Sendable (Double) -> Void = { _ in },
+        onWrite: @escaping @Sendable (Int64) -> Void = { _ in }
     ) {
+        self.onWrite = onWrite
         self.onSync = onSync
         let spare = wal.spare
         self.spare = spare
@@ -174,6 +178,7 @@ package final class LogWriter: Sendable {
         _ batches: [LogBatch]
     ) -> (result: Result<Void, WALError>, seconds: Double?) {
         var seconds: Double?
+        let before = wal.writtenBytes
         let result = Result { () throws(WALError) in
             for batch in batches {
                 if let marker = batch.marker {
@@ -188,6 +193,7 @@ package final class LogWriter: Sendable {
             try wal.sync()
             seconds = monotonicSeconds() - start
         }
+        onWrite(wal.writtenBytes - before)
         if let seconds { onSync(seconds) }
         return (result, seconds)
     }

@@ -87,6 +87,7 @@ extension WAL {
             }
             position += count
             unsynced += count
+            writtenBytes += count
             encoder.clear()
             spare.tailReached(position, of: segments[segments.count - 1].sequence)
         }

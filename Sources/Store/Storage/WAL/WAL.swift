@@ -43,6 +43,8 @@ package final class WAL {
     var encoder: FrameEncoder
     /// Bytes written since the last sync.
     var unsynced: Int64 = 0
+    /// Bytes of records written since the log was opened.
+    var writtenBytes: Int64 = 0
     /// The newest marker that is durable together with a commit index that covers it.
     var marker: Marker
     /// Markers appended that are not yet so.

@@ -1,0 +1,33 @@
+import Keyspace
+import Logging
+import NIOCore
+
+extension Replica {
+    /// Defragments the backend if it has at least `threshold` bytes of free pages. Call it before
+    /// the first turn. A copy that cannot be written, as on a full disk, is only logged.
+    func defragment(ifFreeing threshold: Int64, _ logger: Logger) throws(Fatal) {
+        let rows = backend.backend
+        let sizes: Logger.Metadata = [
+            "current-db-size-bytes": "\(rows.sizeOnDisk)",
+            "current-db-size-in-use-bytes": "\(rows.sizeInUse)",
+            "bootstrap-defrag-threshold-bytes": "\(threshold)",
+        ]
+        guard rows.sizeOnDisk - rows.sizeInUse >= threshold else {
+            return logger.info("Skipping defragmentation", metadata: sizes)
+        }
+        logger.info("defragmenting backend", metadata: sizes)
+        let start = NIODeadline.now()
+        do throws(BackendError) {
+            try rows.writeCompactCopy()
+        } catch {
+            return logger.error("failed to defragment backend", metadata: ["why": "\(error)"])
+        }
+        backend.timings.defragmentations.observe(start.secondsAgo)
+        do throws(BackendError) {
+            try rows.adoptCompactCopy()
+        } catch {
+            throw .backend(error)
+        }
+        logger.info("finished defragmenting backend", metadata: ["bytes": "\(rows.sizeOnDisk)"])
+    }
+}
