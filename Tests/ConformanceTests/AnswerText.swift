@@ -105,6 +105,8 @@ struct AnswerText {
         -> String
     {
         if Self.unlike.contains("\(call).\(name)") { return "#" }
+        // Go's protobuf library varies the spaces from build to build.
+        if name == "errors" { return names.mask(value.replacing("  ", with: " ")) }
         if name == "hash", !isAlone { return "#" }
         if name.hasSuffix("revision") || name == "rev", let revision = Int64(value) {
             return names.revision(revision)

@@ -45,7 +45,8 @@ enum GatewayCalls {
     /// Names IDs and counts revisions from the scenario's start. An error's code moves to the end
     /// of the line, because etcd 3.4 and 3.5 order its fields differently.
     private static func normalized(_ line: Substring, _ names: Names) -> String {
-        var text = String(line)
+        // Some builds of Go's protobuf library put a space after each comma.
+        var text = line.replacing(", \"", with: ",\"").replacing(", {", with: ",{").description
         if let field = text.firstRange(of: ",\"code\":") {
             let digits = text[field.upperBound...].prefix(while: { $0.isNumber })
             let rest = text[digits.endIndex...]

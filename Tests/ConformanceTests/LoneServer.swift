@@ -69,7 +69,9 @@ final class LoneServer: Sendable {
                     read,
                     timeout: .seconds(10)
                 )
-                guard try await knowsVersion(connection) else { return false }
+                guard try await knowsVersion(connection), try await hasSchema(connection) else {
+                    return false
+                }
                 greeted = (connection, try RangeResponse(serializedBytes: answer).header)
                 return true
             } catch is GRPCConnectError {
@@ -96,6 +98,15 @@ final class LoneServer: Sendable {
         } catch {
             return error.code != .unavailable
         }
+    }
+
+    /// From 3.6 on, the storage version follows the cluster's a little later.
+    private static func hasSchema(_ connection: GRPCConnection) async throws -> Bool {
+        let method = "/etcdserverpb.Maintenance/Status"
+        let answer = try await connection.unary(method, [], timeout: .seconds(10))
+        let status = try StatusResponse(serializedBytes: answer)
+        let minor = status.version.prefix(4)
+        return minor < "3.6." || status.storageVersion.hasPrefix(minor)
     }
 
     struct Ended: Error {
