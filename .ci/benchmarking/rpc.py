@@ -136,6 +136,15 @@ class Connection:
         del data[:end]
         return message
 
+    def wait_for_any(self, streams: list[int]) -> int:
+        """Returns one of the streams whose `receive` will not wait."""
+        while True:
+            for stream in streams:
+                data = self.received[stream]
+                if stream in self.ended or len(data) >= 5 + int.from_bytes(data[1:5]):
+                    return stream
+            self._read_frame()
+
     def _read_frame(self) -> None:
         size, kind, flags, stream = struct.unpack(">3sBBI", self._read(9))
         payload = self._read(int.from_bytes(size))

@@ -69,6 +69,11 @@ final class LoneMember {
     func restart(_ configure: ((inout MemberConfiguration) -> Void)? = nil) throws {
         settle()
         if let configure { self.configure = configure }
+        try crash()
+    }
+
+    /// A new process on the same disks, as they are now.
+    func crash() throws {
         wal.close()
         backend.reopen()
         (member, wal) = try Self.open(disk, backend, first, self.configure)
@@ -77,25 +82,29 @@ final class LoneMember {
 
     /// Takes turns until there is nothing left to do.
     func settle() {
-        while true {
-            let turn = member.turn(backendDue: true)
-            do {
-                if let log = turn.log {
-                    try wal.append(log.batch.entries, hardState: log.batch.hardState)
-                    if let marker = log.batch.marker, !losesMarkers { try wal.save(marker) }
-                    try wal.sync()
-                    member.logged(log.number)
-                }
-                if let batch = turn.backend, !losesBatches {
-                    try backend.commit(batch)
-                    member.committed(batch.number)
-                }
-            } catch {
-                Issue.record("a disk in memory failed: \(error)")
-                return
+        while takeTurn() {}
+    }
+
+    /// Returns whether there is more to do.
+    @discardableResult
+    func takeTurn() -> Bool {
+        let turn = member.turn(backendDue: true)
+        do {
+            if let log = turn.log {
+                try wal.append(log.batch.entries, hardState: log.batch.hardState)
+                if let marker = log.batch.marker, !losesMarkers { try wal.save(marker) }
+                try wal.sync()
+                member.logged(log.number)
             }
-            if turn.log == nil, turn.backend == nil, !turn.hasMore { return }
+            if let batch = turn.backend, !losesBatches {
+                try backend.commit(batch)
+                member.committed(batch.number)
+            }
+        } catch {
+            Issue.record("a disk in memory failed: \(error)")
+            return false
         }
+        return turn.log != nil || turn.backend != nil || turn.hasMore
     }
 
     func tick(_ times: Int = 1, missed: Int = 0) {

@@ -1,0 +1,65 @@
+import GRPC
+import NIOCore
+import TestKit
+import Testing
+
+@Suite(.timeLimit(.minutes(2))) struct LargeResponseTests {
+    private struct Router: GRPCRouter {
+        let budget: ResponseBudget
+
+        func hasService(_ name: String) -> Bool { true }
+
+        func method(_ path: String) -> GRPCMethod? {
+            .unary { call in
+                guard path == "/test/Large" else { return call.respond(call.request) }
+                call.respond(
+                    budget.charging(OutgoingMessage(ByteBuffer(repeating: 7, count: 1 << 20)))
+                )
+            }
+        }
+    }
+
+    private let budget = ResponseBudget(limit: 1 << 20)
+
+    private func start() async throws -> (TestServer, RawClient) {
+        let server = try await TestServer.start { [budget] in
+            $0.router = Router(budget: budget)
+            $0.maxUnsentBytes = 1_000
+            $0.unreadTimeout = .milliseconds(20)
+        }
+        let raw = try await RawClient.connect(server.port)
+        try await raw.send(Frames.preface + Frames.settings())
+        return (server, raw)
+    }
+
+    private func grant(_ bytes: UInt32, to stream: UInt32) -> [UInt8] {
+        Frames.frame(8, 0, stream, Frames.big(bytes))
+    }
+
+    @Test func `a small response passes an earlier large one`() async throws {
+        let (server, raw) = try await start()
+        // The connection's initial window runs out, but not that of the stream.
+        try await raw.send(Frames.call("/test/Large", id: 1, []) + grant(2 << 20, to: 1))
+        try await eventually("the large one has begun") { raw.frames.contains { $0.type == 0 } }
+        try await raw.send(Frames.call("/test/Small", id: 3, [1]) + grant(2 << 20, to: 0))
+        let ended = { raw.frames.filter { $0.type == 1 && $0.flags & 1 != 0 }.map(\.stream) }
+        try await eventually("both have ended") { ended().count == 2 }
+        #expect(ended() == [3, 1])
+        try await eventually("the budget is free") { budget.hasRoom }
+        await raw.close()
+        await server.stop()
+    }
+
+    @Test func `an unread response costs the connection only when others wait`() async throws {
+        let (server, raw) = try await start()
+        try await raw.send(Frames.call("/test/Large", id: 1, []))
+        try await eventually("the budget is used") { !budget.hasRoom }
+        try await Task.sleep(for: .milliseconds(100))
+        #expect(raw.goawayText == nil)
+        budget.isWanted = true
+        try await eventually("it is closed") { raw.goawayText == "unread_responses" }
+        #expect(budget.hasRoom)
+        await raw.close()
+        await server.stop()
+    }
+}
