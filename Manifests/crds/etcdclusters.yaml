@@ -64,8 +64,9 @@ spec:
                         type: string
                         enum:
                         - "3.5"
-                        description: The etcd minor version that members report to clients and peers.
-                        default: "3.5"
+                        - "3.6"
+                        - "3.7"
+                        description: The etcd minor version that members implement and report. Change it by one minor version at a time. If omitted, an existing or adopted cluster keeps its version, and a new one gets the newest, or 3.5 if spec.image names another image than the operator's.
                   etcd:
                     type: object
                     description: Options for type etcd, which runs an upstream etcd binary.
