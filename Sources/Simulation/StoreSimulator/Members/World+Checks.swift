@@ -35,8 +35,10 @@ extension World {
             }
             report(appliedOnce.note(index, name, entry.index))
         }
-        report(applied.note(member.keyspace, of: name, index))
-        report(leases.check(member.keyspace, of: name))
+        if member.isBetweenEntries {
+            report(applied.note(member.keyspace, of: name, index))
+            report(leases.check(member.keyspace, of: name))
+        }
         report(memberships.note(member, of: name))
         if member.appliedIndex == committed.lastIndex, member.membership != knownMembership {
             knownMembership = member.membership
@@ -48,9 +50,11 @@ extension World {
         let name = machines[index].name
         applied.forget(index)
         let keyspace = member.keyspace
-        report(applied.note(keyspace, of: name, index))
+        if member.isBetweenEntries {
+            report(applied.note(keyspace, of: name, index))
+            report(leases.check(keyspace, of: name))
+        }
         report(applied.compareHash(of: keyspace, at: keyspace.revision, name))
-        report(leases.check(keyspace, of: name))
         report(memberships.note(member, of: name))
         if let found = machines[index].found {
             report(matching.note(found.entries, after: found.marker.term, by: name))
@@ -154,4 +158,9 @@ extension World {
             }
         }
     }
+}
+
+extension Member {
+    /// While an entry is partly applied, the keyspace has its index, but not yet its effects.
+    fileprivate var isBetweenEntries: Bool { keyspace.consistentIndex == appliedIndex.rawValue }
 }
