@@ -20,10 +20,9 @@ package enum EmbeddedFlags {
 
     /// Flags that also exist with the prefix `experimental-`.
     private static let withOptionalPrefix: [String] = [
-        "bootstrap-defrag-threshold-megabytes", "compaction-sleep-interval",
-        "distributed-tracing-address", "distributed-tracing-instance-id",
-        "distributed-tracing-sampling-rate", "distributed-tracing-service-name",
-        "downgrade-check-time", "memory-mlock",
-        "stop-grpc-service-on-defrag", "warning-apply-duration", "warning-unary-request-duration",
+        "compaction-sleep-interval", "distributed-tracing-address",
+        "distributed-tracing-instance-id", "distributed-tracing-sampling-rate",
+        "distributed-tracing-service-name", "downgrade-check-time", "memory-mlock",
+        "stop-grpc-service-on-defrag",
     ]
 }
