@@ -47,6 +47,7 @@ final class World {
         _ executor: Executor
     ) async throws(OperatorError) {
         let declared = EtcdCluster(metadata: Metadata(name: "orders"))
+            .defaultingCompatibility(to: .newestEmbedded)
         var seen = Observation(name: Sample.name, spec: declared.spec, now: Self.now)
         var record = try cluster.record()
         if let record {

@@ -134,6 +134,8 @@ extension RunningMembers {
                 _ = try await client.put(put("k", lease: grant.id))
                 let start = NIODeadline.now()
                 for index in 0..<3 {
+                    // Waits until this member has applied the put.
+                    _ = try await cluster.client(index).range(RangeRequest("k"))
                     var renewals = try await Renewals(cluster, index, ["hasleader": "true"])
                     while NIODeadline.now() < start + TimeAmount.milliseconds(1_200)
                         * (Int64(index) + 1)

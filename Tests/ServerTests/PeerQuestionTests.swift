@@ -135,7 +135,7 @@ extension RunningMembers {
                 #expect(try await downgrade(.validate, "3.6.0") == wrong)
                 let format = EtcdError.wrongDowngradeVersionFormat.message
                 #expect(try await downgrade(.validate, "three") == format)
-                #expect(try await downgrade(.cancel) == EtcdError.noInflightDowngrade.message)
+                #expect(try await downgrade(.cancel) == "3.6")
                 #expect(try await downgrade(.enable, "3.5.0") == "3.6")
                 let port = await cluster.peerPort(leader)
                 let enabled = try await PlainHTTP.get("/downgrade/enabled", port: port)

@@ -7,8 +7,9 @@ import Testing
 /// from each etcd that is installed.
 @Suite(.serialized, .timeLimit(.minutes(5)))
 struct GatewayInputTests {
+    /// Not 3.5.30: Debian builds it with the gateway library of 3.6.
     private static let releases: [(String, Contender, Contender)] = [
-        ("3.5", .etcd35, .ours), ("3.6", .etcd36, .ours36), ("3.7", .etcd37, .ours37),
+        ("3.5", .v3_5, .ours), ("3.6", .etcd36, .ours36), ("3.7", .etcd37, .ours37),
     ]
 
     @Test(arguments: releases)

@@ -37,7 +37,9 @@ struct GatewayProbe {
             if let start = roles.firstRange(of: #""roles":["#) {
                 let role = roles[start.upperBound...].dropLast(2)
                 try post("auth/role/delete", #"{"role":\#(role)}"#)
-                parts.append("added \(role.lowercased())")
+                // Older versions of Go write these two in their long form.
+                let name = role.lowercased().replacing(#"\u0008\u000c"#, with: #"\b\f"#)
+                parts.append("added \(name)")
             }
         }
         return parts.filter { !$0.isEmpty }.joined(separator: " ")
