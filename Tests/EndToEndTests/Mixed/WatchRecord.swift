@@ -39,10 +39,11 @@ final class WatchRecord {
         }
     }
 
-    /// `etcdctl` asks that its member have a leader, and ends when elections took too long: then
-    /// it goes on behind what it has told, if anything.
+    /// `etcdctl` ends when an election takes too long, and when etcd 3.6 or later shuts down
+    /// gracefully. This starts it again after the last event that it printed.
     private func resume() throws {
-        guard program.errors.contains("etcdserver: no leader") else {
+        guard program.errors.contains("no leader") || program.errors.contains("graceful_stop")
+        else {
             throw Ended(errors: program.errors)
         }
         earlier += program.output
