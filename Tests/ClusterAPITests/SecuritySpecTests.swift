@@ -61,11 +61,8 @@ import YAML
         ["tls: {mode: Auto, extraNames: ['a b']}", "spec.tls.extraNames"],
         ["tls: {mode: Auto, extraNames: [a, A]}", "spec.tls.extraNames"],
         ["tls: {mode: Auto, rotateBefore: 365d}", "spec.tls.rotateBefore"],
-        ["auth: {enabled: true}", "spec.auth.enabled"],
-        [
-            "auth: {enabled: true}, tls: {mode: Auto, client: {allowPlaintext: true}}",
-            "spec.auth.enabled",
-        ],
+        ["tls: {provided: {peer: {directory: /p, keys: {ca: a}}}}", "spec.tls.provided.peer"],
+        ["adopt: {statefulSet: etcd}", "spec.adopt.statefulSet"],
         ["auth: {rootPassword: {}}", "spec.auth.rootPassword"],
         ["auth: {rootPassword: {secretKeyRef: {name: a}}}", "spec.auth.rootPassword.secretKeyRef"],
         ["auth: {credentialsSecretRef: {name: a}}", "spec.auth.credentialsSecretRef"],
@@ -95,6 +92,11 @@ import YAML
     }
 
     private static let warned: [[String]] = [
+        ["auth: {enabled: true}", "spec.auth.enabled"],
+        [
+            "auth: {enabled: true}, tls: {mode: Auto, client: {allowPlaintext: true}}",
+            "spec.auth.enabled",
+        ],
         ["tls: {extraNames: [a]}", "spec.tls.extraNames"],
         ["tls: {client: {requireCertificate: false}}", "spec.tls.client"],
         ["tls: {mode: Auto, \(directories)}", "spec.tls.provided"],

@@ -121,6 +121,8 @@ import Testing
             let isAsPlanned = record.applied.spec.settings == seen.spec.settings
             hold(record.phase == .planned && (record.members.count != count || !isAsPlanned))
             hold(record.members.allSatisfy { !$0.launched })
+        case .setAdoptionStage, .retirePod:
+            Issue.record("\(step) without an adoption")
         case .adopt, .rebuildRecord:
             Issue.record("\(step) over a record")
         case .beginRecovery:

@@ -34,12 +34,16 @@ rules:
   # an object's owner, which happens when an EtcdCluster is deleted and applied again.
   - apiGroups: [""]
     resources: [services]
-    verbs: [get, create, patch, delete]
+    verbs: [get, list, create, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, create, patch, delete]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
+    verbs: [get, create, patch, delete]
+  # For the DNS names of an adopted StatefulSet's Pods.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
     verbs: [get, create, patch, delete]
   - apiGroups: [""]
     resources: [events]

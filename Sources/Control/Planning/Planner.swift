@@ -16,6 +16,7 @@ package struct Planner {
         { $0.report(&$1) },
         // What the user asked for outranks healing (safety rule 14, down stays down).
         { cluster, _ in cluster.spec.paused ? [Proposal(.paused)] : [] },
+        { $0.leaveCanceledAdoption(&$1) },
         { $0.delete(&$1) },
         { $0.restore(&$1) },
         { $0.recover(&$1) },
@@ -41,6 +42,7 @@ package struct Planner {
         { cluster, _ in cluster.moveLeaderOffDrainingNode() },
         { cluster, _ in cluster.replaceWeakLeader() },
         { $0.steerDowngrade(&$1) },
+        { $0.adoptStatefulSet(&$1) },
         { $0.advanceLearner(&$1) },
         { $0.repairConfiguration($1) },
         { $0.clearQuotaAlarm(&$1) },

@@ -40,6 +40,16 @@ package struct APIResource: Hashable, Sendable {
         plural: "networkpolicies",
         kind: "NetworkPolicy"
     )
+    package static let statefulSets = APIResource(
+        group: "apps",
+        plural: "statefulsets",
+        kind: "StatefulSet"
+    )
+    package static let endpointSlices = APIResource(
+        group: "discovery.k8s.io",
+        plural: "endpointslices",
+        kind: "EndpointSlice"
+    )
     package static let etcdClusters = APIResource(
         group: "etcd-operator.dev",
         version: "v1alpha1",

@@ -189,6 +189,7 @@ package final class DataDeletion: Sendable {
             return "its Pods were orphaned"
         }
         guard let spec = record?.accepted.spec else { return "its record cannot be read" }
+        if record?.ownsObjects == false { return "an adoption is in progress" }
         if spec.deletionPolicy != .delete { return "its last accepted spec has the policy Retain" }
         return spec.paused ? "spec.paused is set" : nil
     }

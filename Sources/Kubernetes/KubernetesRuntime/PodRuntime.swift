@@ -21,6 +21,9 @@ package final class PodRuntime: Runtime, Volumes {
     let growth: ClaimGrowth
     let trash: ClaimTrash
     let secrets: SecretCache
+    let routes: ClientRoutes
+    /// The IP addresses of an adopted StatefulSet's Pods, by host name.
+    let originalAddresses = Mutex<[String: String]>([:])
     let identity = Mutex(OperatorIdentity())
     /// This operator's attempts to make safety backups, by restore.
     let saves = Mutex<[String: UnsavedData]>([:])
@@ -40,6 +43,7 @@ package final class PodRuntime: Runtime, Volumes {
         growth = ClaimGrowth(context, status: records.publisher)
         trash = ClaimTrash(context, applier: applier)
         secrets = SecretCache(context)
+        routes = ClientRoutes(context)
     }
 
     var namespace: String { context.name.namespace }
@@ -64,6 +68,7 @@ package final class PodRuntime: Runtime, Volumes {
         guard await rollbacks.isCurrent(record) else { return }
         self.record.withLock { $0 = record }
         agents.forget(allBut: record.podNames)
+        await routes.ensure(record)
         await shared.ensure(record, budget: evictions.budgetToEnsure(record))
         await maintainPasswords(record)
         if record.accepted.spec.paused { return }

@@ -21,12 +21,22 @@ extension ClusterSpec {
         package struct Source: Hashable, Sendable, Codable {
             /// On Kubernetes.
             package var secretName: String?
+            /// The Secret with the CA, if that is another one.
+            package var caSecretName: String?
+            /// The Secrets' keys, where they are not the usual ones.
+            package var certificateKey: String?
+            package var privateKeyKey: String?
+            package var caKey: String?
             /// On one machine: an absolute path.
             package var directory: String?
 
             package init(secretName: String? = nil, directory: String? = nil) {
                 self.secretName = secretName
                 self.directory = directory
+            }
+
+            package var keys: (certificate: String, privateKey: String, ca: String) {
+                (certificateKey ?? "tls.crt", privateKeyKey ?? "tls.key", caKey ?? "ca.crt")
             }
         }
 
@@ -61,12 +71,32 @@ extension ClusterSpec {
 }
 
 extension ClusterSpec.TLS.Provided {
+    enum Role: String, CaseIterable, Sendable {
+        case server, peer, `operator`
+
+        var path: String { "spec.tls.provided.\(rawValue)" }
+    }
+
+    subscript(role: Role) -> ClusterSpec.TLS.Source {
+        get {
+            switch role {
+            case .server: server
+            case .peer: peer
+            case .operator: self.operator
+            }
+        }
+        set {
+            switch role {
+            case .server: server = newValue
+            case .peer: peer = newValue
+            case .operator: self.operator = newValue
+            }
+        }
+    }
+
     /// Each source with the path of its group in the spec.
     package var sources: [(path: String, source: ClusterSpec.TLS.Source)] {
-        [
-            ("spec.tls.provided.server", server), ("spec.tls.provided.peer", peer),
-            ("spec.tls.provided.operator", self.operator),
-        ]
+        Role.allCases.map { ($0.path, self[$0]) }
     }
 
     mutating func changePaths(_ change: (String) -> String) {

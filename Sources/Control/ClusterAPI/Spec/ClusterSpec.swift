@@ -31,6 +31,8 @@ package struct ClusterSpec: Hashable, Sendable {
     package var paused = false
     /// The client URL of a member of a cluster that runs already, and becomes this one.
     package var adopt: String?
+    /// The other fields of `spec.adopt`.
+    package var adoption = Adoption()
     /// Any text; another one asks for a restart of every member.
     package var restartedAt: String?
     package var deletionPolicy = DeletionPolicy.retain

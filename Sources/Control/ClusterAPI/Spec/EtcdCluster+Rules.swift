@@ -2,7 +2,7 @@ extension EtcdCluster {
     /// What must hold between fields, and what is worth a warning.
     static let rules: [SpecRule<EtcdCluster>] = [
         engineRules, securityRules, timingRules, backupRules, restoreRules, targetRules, advice,
-        pathRules, ignoredFieldRules, objectRules, serviceRules,
+        pathRules, ignoredFieldRules, objectRules, serviceRules, adoptionRules,
     ].flatMap(\.self)
 
     private static let engineRules: [SpecRule<EtcdCluster>] = [

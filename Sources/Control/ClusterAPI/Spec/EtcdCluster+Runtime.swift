@@ -27,6 +27,8 @@ extension EtcdCluster {
     private var machineRefusals: [FieldRefusal] {
         var paths: [String] = []
         if case .etcd(_, _, _?) = spec.engine { paths.append("spec.engine.etcd.image") }
+        if spec.adoption.statefulSet != nil { paths.append("spec.adopt.statefulSet") }
+        if spec.adoption.action != .proceed { paths.append("spec.adopt.action") }
         if spec.storage.size != nil { paths.append("spec.storage.size") }
         if spec.storage.storageClassName != nil { paths.append("spec.storage.storageClassName") }
         if spec.storage.maxSize != nil { paths.append("spec.storage.maxSize") }
@@ -55,7 +57,7 @@ extension EtcdCluster {
             refusals.append(FieldRefusal("metadata.name", message))
         }
         refusals += spec.engine.kubernetesRefusals
-        if spec.adopt != nil { machineOnly("spec.adopt", "remove it") }
+        refusals += adoptionRefusals
         if !spec.storage.paths.isEmpty {
             machineOnly("spec.storage.paths", "use spec.storage.storageClassName")
         }

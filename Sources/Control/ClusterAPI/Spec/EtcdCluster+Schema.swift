@@ -17,7 +17,8 @@ extension EtcdCluster {
     )
 
     private static let allSpecFields: [SchemaField<EtcdCluster>] = [
-        specFields, volumeFields, securityFields, objectFields, podFields, workPodFields,
+        specFields, adoptionFields, volumeFields, securityFields, objectFields, podFields,
+        workPodFields,
         serviceFields, backupFields, continuousFields, storeObjectFields, restoreFields,
     ].flatMap(\.self)
 
@@ -36,12 +37,7 @@ extension EtcdCluster {
             isAlternative: true,
             "Options for type etcd, which runs an upstream etcd binary."
         ),
-        FieldGroup(
-            "spec.adopt",
-            isAlternative: true,
-            "Adopts an unmanaged etcd cluster that is running on this machine. Managed members "
-                + "join one at a time, and one unmanaged member is removed for each."
-        ),
+        adoptionGroup,
         FieldGroup("spec.storage", "Location and size limit of each member's data."),
         FieldGroup("spec.settings", "etcd settings applied to every member."),
         FieldGroup(

@@ -3,6 +3,8 @@
 /// All are left out of a stored spec while they have their default, so that a spec without them is
 /// stored as releases without them stored it.
 extension EtcdCluster {
+    private typealias Role = ClusterSpec.TLS.Provided.Role
+
     static let passwordPath = "spec.auth.rootPassword"
     static let passwordSecretPath = "spec.auth.rootPassword.secretKeyRef"
     static let userSecretPath = "spec.auth.credentialsSecretRef"
@@ -20,17 +22,20 @@ extension EtcdCluster {
             isAlternative: true,
             "Certificate of the client port, for server and client use."
         ),
+        keysGroup(of: .server),
         FieldGroup(
             "spec.tls.provided.peer",
             isAlternative: true,
             "Certificate of the peer port, for server and client use. Give it a CA of its own, or "
                 + "client certificates open the peer port too."
         ),
+        keysGroup(of: .peer),
         FieldGroup(
             "spec.tls.provided.operator",
             isAlternative: true,
             "Client certificate of the operator."
         ),
+        keysGroup(of: .operator),
         FieldGroup(
             passwordPath,
             isAlternative: true,
@@ -47,6 +52,10 @@ extension EtcdCluster {
             "Kubernetes only. A Secret in place of credentialsFile."
         ),
     ]
+
+    private static func keysGroup(of role: Role) -> FieldGroup {
+        FieldGroup("\(role.path).keys", isAlternative: true, "Other names for the Secret's keys.")
+    }
 
     static let securityFields: [SchemaField<EtcdCluster>] = [
         tlsFields, rotationFields, sourceFields, authFields,
@@ -85,55 +94,56 @@ extension EtcdCluster {
         ),
     ]
 
-    private static let sourceSecretSummary = "Kubernetes only. \(secretSummary)"
-    private static let directorySummary = "Directory that holds the files. Not on Kubernetes."
+    private static let sourceFields = Role.allCases.flatMap(fields(of:))
 
-    private static let sourceFields: [SchemaField<EtcdCluster>] = [
-        .text(
-            "spec.tls.provided.server.secretName",
-            optional: \.spec.tls.provided.server.secretName,
-            .objectName,
-            sourceSecretSummary
-        ),
-        .text(
-            "spec.tls.provided.server.directory",
-            optional: \.spec.tls.provided.server.directory,
-            .path,
-            directorySummary
-        ),
-        .text(
-            "spec.tls.provided.peer.secretName",
-            optional: \.spec.tls.provided.peer.secretName,
-            .objectName,
-            sourceSecretSummary
-        ),
-        .text(
-            "spec.tls.provided.peer.directory",
-            optional: \.spec.tls.provided.peer.directory,
-            .path,
-            directorySummary
-        ),
-        .text(
-            "spec.tls.provided.operator.secretName",
-            optional: \.spec.tls.provided.operator.secretName,
-            .objectName,
-            sourceSecretSummary
-        ),
-        .text(
-            "spec.tls.provided.operator.directory",
-            optional: \.spec.tls.provided.operator.directory,
-            .path,
-            directorySummary
-        ),
-    ]
+    private static func fields(of role: Role) -> [SchemaField<EtcdCluster>] {
+        [
+            .text(
+                "\(role.path).secretName",
+                optional: \.spec.tls.provided[role].secretName,
+                .objectName,
+                "Kubernetes only. \(secretSummary)"
+            ),
+            .text(
+                "\(role.path).caSecretName",
+                optional: \.spec.tls.provided[role].caSecretName,
+                .objectName,
+                "Secret that holds the CA. Defaults to secretName."
+            ),
+            .text(
+                "\(role.path).keys.certificate",
+                optional: \.spec.tls.provided[role].certificateKey,
+                .secretKey,
+                "Key that holds the certificate. Defaults to tls.crt."
+            ),
+            .text(
+                "\(role.path).keys.privateKey",
+                optional: \.spec.tls.provided[role].privateKeyKey,
+                .secretKey,
+                "Key that holds the private key. Defaults to tls.key."
+            ),
+            .text(
+                "\(role.path).keys.ca",
+                optional: \.spec.tls.provided[role].caKey,
+                .secretKey,
+                "Key that holds the CA. Defaults to ca.crt."
+            ),
+            .text(
+                "\(role.path).directory",
+                optional: \.spec.tls.provided[role].directory,
+                .path,
+                "Directory that holds the files. Not on Kubernetes."
+            ),
+        ]
+    }
 
     private static let authFields: [SchemaField<EtcdCluster>] = [
         .boolean(
             "spec.auth.enabled",
             optional: \.spec.auth.enabled,
             "If true, the operator creates the users root and etcd-operator and enables "
-                + "authentication, which requires TLS. If false, it disables authentication. If "
-                + "unset, it leaves authentication as it is."
+                + "authentication. If false, it disables authentication. If unset, it leaves "
+                + "authentication as it is."
         ),
         .text(
             "spec.auth.rootPassword.file",

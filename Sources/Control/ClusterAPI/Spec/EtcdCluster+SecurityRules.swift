@@ -8,8 +8,17 @@ extension EtcdCluster {
 
     private static let mode = "spec.tls.mode"
 
-    private static let sourceRules: Rules = ClusterSpec.TLS.Provided().sources.map { entry in
-        exactlyOne("secretName", "directory", in: entry.path)
+    private static let sourceRules: Rules = ClusterSpec.TLS.Provided().sources.flatMap { entry in
+        [exactlyOne("secretName", "directory", in: entry.path), secretOptions(in: entry.path)]
+    }
+
+    private static func secretOptions(in group: String) -> SpecRule<EtcdCluster> {
+        let message = "caSecretName and keys require secretName"
+        let rule = "has(self.secretName) || !has(self.caSecretName) && !has(self.keys)"
+        return .error(group, cel: CELRule(at: group, rule, says: message)) { subject in
+            let hasOption = subject.has("\(group).caSecretName") || subject.has("\(group).keys")
+            return hasOption && !subject.has("\(group).secretName") ? message : nil
+        }
     }
 
     private static let tlsRules: Rules = [
@@ -50,26 +59,11 @@ extension EtcdCluster {
     ]
 
     private static let authRules: Rules = [
-        // Passwords and tokens would cross the network in the clear.
-        .error(
-            "spec.auth.enabled",
-            and: mode,
-            "spec.tls.client.allowPlaintext",
-            cel: CELRule(
-                at: "spec",
-                "!has(self.auth) || !has(self.auth.enabled) || !self.auth.enabled "
-                    + "|| (has(self.tls) && has(self.tls.mode) && self.tls.mode != 'Disabled' "
-                    + "&& !(has(self.tls.client) && has(self.tls.client.allowPlaintext) "
-                    + "&& self.tls.client.allowPlaintext))",
-                says: "auth.enabled requires tls.mode Auto or Provided, without "
-                    + "tls.client.allowPlaintext"
-            )
-        ) { subject in
+        .warning("spec.auth.enabled", and: mode, "spec.tls.client.allowPlaintext") { subject in
             let spec = subject.cluster.spec
             guard spec.auth.enabled == true, spec.tls.servesPlaintext else { return nil }
-            return spec.tls.isEnabled
-                ? "requires TLS for all clients; remove spec.tls.client.allowPlaintext"
-                : "requires TLS; set spec.tls.mode to Auto or Provided"
+            return "without TLS, passwords and tokens cross the network in the clear; "
+                + subject.cluster.plaintextRemedy
         },
         exactlyOne("file", "secretKeyRef", in: passwordPath),
         requires(["name", "key"], in: passwordSecretPath),
@@ -98,15 +92,17 @@ extension EtcdCluster {
         },
     ]
 
-    /// The warning for members that listen beyond loopback; nil if all clients need TLS.
+    /// The warning for members that listen beyond loopback; nil if all clients need TLS or a login.
     func plaintextWarning(reaching place: String) -> String? {
-        guard spec.tls.servesPlaintext else { return nil }
-        let remedy =
-            spec.tls.isEnabled
+        guard spec.tls.servesPlaintext, spec.auth.enabled != true else { return nil }
+        return "without TLS and authentication, any client that can reach \(place) can read and "
+            + "modify all data; \(plaintextRemedy)"
+    }
+
+    private var plaintextRemedy: String {
+        spec.tls.isEnabled
             ? "remove spec.tls.client.allowPlaintext once all clients use TLS"
             : "set spec.tls.mode to Auto"
-        return "without TLS and authentication, any client that can reach \(place) can read and "
-            + "modify all data; \(remedy)"
     }
 
     private static func needs(

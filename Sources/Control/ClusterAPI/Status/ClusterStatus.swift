@@ -47,6 +47,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var tls: TLSStatus?
     /// Nil while unknown, and if the cluster uses neither authentication nor TLS.
     package var auth: AuthStatus?
+    /// Nil unless a StatefulSet is being adopted, or `spec.adopt` still names one.
+    package var adoption: AdoptionStatus?
 
     package init(
         phase: String = "Pending",

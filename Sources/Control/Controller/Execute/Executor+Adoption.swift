@@ -11,11 +11,22 @@ extension Executor {
         source: String,
         replacing planned: ClusterRecord?
     ) async throws(OperatorError) -> ClusterRecord {
-        let list: MemberList
+        var origin: (adoption: Adoption, replicas: Int)?
+        if let statefulSet = cluster.spec.adoption.statefulSet {
+            origin = try await runtime.adoptionSource?.inspect(statefulSet, for: cluster)
+        }
+        var list: MemberList
         do throws(MemberError) {
             list = try await members.list(from: endpoint)
         } catch {
             throw OperatorError(.member, "cannot adopt the cluster: \(error)", at: endpoint)
+        }
+        if let origin {
+            do throws(Adoption.Mismatch) {
+                list = try origin.adoption.match(list, toPods: origin.replicas, endpoint: endpoint)
+            } catch {
+                throw OperatorError(.refused, "cannot adopt the cluster: \(error)", at: endpoint)
+            }
         }
         let addresses = try list.entries.map { entry throws(OperatorError) in
             try address(of: entry, cluster.spec, at: endpoint)
@@ -32,7 +43,14 @@ extension Executor {
             members: addresses.count,
             source: source,
             replacing: planned
-        ) { $0.adopt(list, at: addresses) }
+        ) { $0.adopt(list, at: addresses, from: origin?.adoption) }
+    }
+
+    func retire(_ pod: String, _ record: ClusterRecord) async throws(OperatorError) -> Outcome {
+        guard let adoption = record.adoption, let source = runtime.adoptionSource else {
+            return .unchanged
+        }
+        return try await source.retire(pod, of: adoption) ? .done : .unchanged
     }
 
     private func address(
@@ -64,6 +82,15 @@ extension Executor {
                     remedy: "set spec.tls.mode to Provided, with certificates from its CAs"
                 )
             }
+        }
+        if spec.adoption.statefulSet != nil, client.hasPrefix("http://"), !spec.tls.servesPlaintext
+        {
+            throw OperatorError(
+                .refused,
+                "cannot adopt the cluster: the clients of member \(name) use no TLS",
+                at: endpoint,
+                remedy: "set spec.tls.client.allowPlaintext, or turn TLS on after the adoption"
+            )
         }
         return .init(clientURL: client, peerURL: peer)
     }

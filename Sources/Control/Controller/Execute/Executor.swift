@@ -139,6 +139,10 @@ package struct Executor: Sendable {
         case .putBack(let name, let place):
             return try await moveData(of: name, from: place, to: name, record)
 
+        case .setAdoptionStage(let stage):
+            try await changeMembers(&record) { $0.adoption?.stage = stage }
+        case .retirePod(let name): return try await retire(name, record)
+
         case .allocateMember: try await allocateMember(&record, seen)
         case .addLearner(let name):
             return try await request { () throws(MemberError) in

@@ -12,7 +12,7 @@ package struct AuthObserver: Sendable {
         let isWanted: Bool?
         let accounts: Accounts?
         let isDenied: Bool
-        /// Managed passwords are not sent before the members have TLS.
+        /// Managed passwords are not sent before the members have the TLS that the spec wants.
         let mayLogIn: Bool
     }
 
@@ -75,7 +75,7 @@ package struct AuthObserver: Sendable {
             isWanted: auth.enabled,
             accounts: accounts,
             isDenied: isDenied,
-            mayLogIn: auth.enabled == false || auth.enabled == true && record.servesOnlyTLS
+            mayLogIn: auth.enabled == false || auth.enabled == true && record.mayUsePasswords
         )
         let now = seen.now.monotonic
         var result: AuthObservation

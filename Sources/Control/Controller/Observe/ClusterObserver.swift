@@ -88,6 +88,10 @@ final class ClusterObserver {
         seen.prepared = await backups?.preparedRestore()
         seen.seedAbsence = await volumes.seedAbsence(of: record)
 
+        if let adoption = record.adoption, adoption.stage != .complete {
+            seen.adoption = await runtime.adoptionSource?.observe(adoption)
+        }
+
         if memberHistories.isEmpty {
             for member in lastStatus?.members ?? [] { self[member.name].restarts = member.restarts }
         }

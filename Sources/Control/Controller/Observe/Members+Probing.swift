@@ -18,6 +18,11 @@ extension Members {
         }
         var responses: [String: MemberLook] = [:]
         for (index, response) in zip(running, results) {
+            if record.isStandIn(response.probe, for: record.members[index]) {
+                let message = "its DNS name leads to another member"
+                seen.members[index].probe = Probe(.unreachable, message: message)
+                continue
+            }
             seen.members[index].probe = response.probe
             responses[record.members[index].name] = response
         }
@@ -52,5 +57,13 @@ extension Members {
             }
             return (endpoint.id, endpoint.url, probe)
         }
+    }
+}
+
+extension ClusterRecord {
+    /// The names of an adopted StatefulSet's Pods also lead to the new members.
+    fileprivate func isStandIn(_ probe: Probe, for member: Member) -> Bool {
+        guard adoption != nil, member.adopted != nil, let id = probe.memberID else { return false }
+        return managedMembers.contains { $0.id == id }
     }
 }

@@ -33,6 +33,9 @@ package protocol Runtime: Sendable {
     /// Why the etcd at this client URL cannot be adopted; nil if it can.
     func adoptionBlocker(at clientURL: String) async -> String?
 
+    /// Nil if the runtime has no StatefulSets.
+    var adoptionSource: (any AdoptionSource)? { get }
+
     // MARK: - Observing
 
     /// Finds members that are already running. Called once before each observation.
@@ -83,6 +86,10 @@ package protocol Runtime: Sendable {
     ///
     /// - Returns: A description of what was signaled, for the journal; nil if nothing was.
     func stop(_ member: String, gracePeriod: Duration) async throws(OperatorError) -> String?
+}
+
+extension Runtime {
+    package var adoptionSource: (any AdoptionSource)? { nil }
 }
 
 /// What runs for one member.

@@ -31,6 +31,21 @@ extension DisruptionBudget {
         return require(member.isLeaving)
     }
 
+    /// The Pod may have no member any more.
+    func refusal(toRetire pod: String) -> Verdict? {
+        let member = cluster.member(pod)
+        guard let list = cluster.list, cluster.record.unknown(on: list).isEmpty else {
+            return holdRollout("for the unmanaged members to be removed")
+        }
+        let isWell = cluster.members.allSatisfy { other in
+            other.owner == .adopted || other.lifecycle == .voter && other.health == .healthy
+        }
+        guard isWell, cluster.voters.hasQuorum(without: member?.id),
+            !isVoterReturning(besides: member)
+        else { return holdRollout("for the other voters to be healthy") }
+        return nil
+    }
+
     /// Marking stops nothing by itself, but it commits the operator to the removal.
     func refusal(toMark member: MemberView, _ departure: Departure) -> Verdict? {
         let blocker: (reason: Reason, text: String)?

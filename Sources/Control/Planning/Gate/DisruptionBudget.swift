@@ -64,7 +64,9 @@ struct DisruptionBudget {
         case .markForRemoval(let name, let departure):
             judge(name) { refusal(toMark: $0, departure) }
         case .allocateMember: refusalToAddMember
-        case .enableDowngrade: rolloutBlocker.map(holdRollout)
+        case .enableDowngrade, .setAdoptionStage(.switching), .setAdoptionStage(.retiring):
+            rolloutBlocker.map(holdRollout)
+        case .retirePod(let name): refusal(toRetire: name)
         // A disruptive step that is not listed above is never allowed.
         default: require(!step.isDisruptive)
         }
@@ -179,7 +181,7 @@ struct DisruptionBudget {
         return cluster.awaitsDowngrade ? holdRollout("for etcd to lower the storage version") : nil
     }
 
-    private func holdRollout(_ blocker: String) -> Verdict {
+    func holdRollout(_ blocker: String) -> Verdict {
         .refused(Note(.underway, .rolloutHeld, "\(cluster.rolloutProgress); waiting \(blocker)"))
     }
 

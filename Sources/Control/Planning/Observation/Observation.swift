@@ -80,6 +80,8 @@ package struct Observation: Hashable, Sendable {
     package var auth: AuthObservation?
     /// Nil if the cluster uses no TLS.
     package var certificates: CertificateObservation?
+    /// Nil unless a StatefulSet is being adopted.
+    package var adoption: AdoptionObservation?
     /// The step that is running in the background, across reconciles.
     package var runningStep: Step?
     /// Why the machine's processes could not be listed; nil if they could.

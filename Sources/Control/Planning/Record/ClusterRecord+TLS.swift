@@ -52,6 +52,9 @@ extension ClusterRecord {
             && members.allSatisfy { $0.hasPeerTLS && !$0.mayServePlaintext }
     }
 
+    /// Passwords wait for TLS, if the spec wants it for all clients.
+    package var mayUsePasswords: Bool { accepted.spec.tls.servesPlaintext || servesOnlyTLS }
+
     /// Sets `accepted`, and keeps the TLS settings that members need until TLS is off.
     package mutating func accept(_ cluster: EtcdCluster) {
         let before = tlsSpec

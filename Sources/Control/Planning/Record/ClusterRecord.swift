@@ -49,6 +49,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package private(set) var departed: [Departed]
     /// The voters added outside the operator, as last observed; nil if there are none.
     package var unmanagedVoters: [UnmanagedVoter]?
+    /// Nil unless the cluster came from a StatefulSet.
+    package var adoption: Adoption?
     /// Set while the cluster is being rebuilt.
     package var recovery: Recovery?
     /// Set while a requested restore prepares the cluster that replaces this one.
@@ -91,7 +93,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         case members, nextOrdinal, departed
         case unmanagedVoters = "strangers"
         case recovery, restores, lastDataLoss, predecessors, rollout, defaults, accepted, applied
-        case retiringTLS, source, sourceFolder, reservedSeed, replaced, objectDefaults
+        case retiringTLS, source, sourceFolder, reservedSeed, replaced, objectDefaults, adoption
     }
 
     /// A member's address and its pair of ports within a block. A removed member frees its slot,
@@ -274,31 +276,6 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
                 )
             )
         }
-    }
-}
-
-extension ClusterRecord {
-    /// True until every adopted member has been replaced by a managed one.
-    package var isAdopting: Bool { members.contains { $0.adopted != nil } }
-
-    /// Records the members of a running cluster in the slots already allocated.
-    ///
-    /// - Parameter addresses: The members' URLs, in the order of the list.
-    package mutating func adopt(_ list: MemberList, at addresses: [Member.Address]) {
-        phase = .bootstrapped
-        clusterID = list.clusterID
-        members = zip(members, zip(list.entries, addresses)).map { planned, other in
-            Member(
-                name: planned.name,
-                ordinal: planned.ordinal,
-                slot: planned.slot,
-                id: other.0.id,
-                launched: true,
-                hasLog: true,
-                adopted: other.1
-            )
-        }
-        passOver(list.entries.map(\.name))
     }
 }
 

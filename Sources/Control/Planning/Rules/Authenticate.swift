@@ -6,10 +6,14 @@ extension ClusterView {
     func authenticate() -> [Proposal] {
         guard record.phase == .bootstrapped, record.recovery == nil, isMeantToRun,
             let auth = seen.auth, !auth.isLockedOut, auth.obstacle == nil, auth.failure == nil,
-            let change = authChange, spec.auth.enabled == false || record.servesOnlyTLS
+            let change = authChange, spec.auth.enabled == false || record.mayUsePasswords,
+            !leavesUsersAlone
         else { return [] }
         return [.act(change.step, because: change.reason, .running)]
     }
+
+    /// A canceled adoption must leave the cluster's users as they were.
+    private var leavesUsersAlone: Bool { record.adoption.map { $0.stage != .complete } ?? false }
 
     /// What separates the cluster from the spec; nil if nothing does, or that is unknown.
     private var authChange: (step: Step, reason: String)? {
@@ -39,10 +43,11 @@ extension ClusterView {
         }
         if let lockout = seen.lockout { return findings.note(.degraded, .loginFailed, lockout) }
         if let failure = auth.failure { return findings.note(.degraded, .stepFailed, failure) }
+        if leavesUsersAlone { return }
         let unchecked = auth.isEnabled == nil && !seen.serving.isEmpty
         guard let state = unchecked ? "authentication is not checked yet" : authChange?.reason
         else { return }
-        let needsTLS = isWanted && !record.servesOnlyTLS
+        let needsTLS = isWanted && !record.mayUsePasswords
         let wait: String? = needsTLS ? "waiting for all members to use only TLS" : auth.obstacle
         findings.note(.underway, .authenticationPending, state + (wait.map { "; \($0)" } ?? ""))
     }
@@ -73,7 +78,7 @@ extension Observation {
     ///
     /// - Parameter previous: Endpoints that were published once are never withdrawn.
     func withholdsEndpoints(after previous: ClusterStatus?) -> Bool {
-        guard case .read(let record) = record, record.servesOnlyTLS else { return false }
+        guard case .read(let record) = record, record.mayUsePasswords else { return false }
         let wasPublished = previous?.endpoints.isEmpty == false
         return spec.auth.enabled == true && auth?.isEnabled != true && !wasPublished
     }

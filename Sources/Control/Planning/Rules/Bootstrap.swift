@@ -25,6 +25,10 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
         let why = "spec.replicas is 0 and the cluster was never created"
         return Plan(reason: why, phase: .hibernated, recheckAfter: .seconds(10))
     }
+    guard seen.spec.adoption.action != .cancel else {
+        let why = "spec.adopt.action is Cancel, and the adoption has not begun"
+        return findings.refuse(.adoptionCanceled, why).plan
+    }
     return allocate(seen.spec, because: "the cluster is new").plan
 }
 

@@ -51,7 +51,9 @@ extension ClusterView {
 
     /// Why to cancel a scale-down.
     private func reasonToKeep(_ id: EtcdMemberID, _ findings: Findings) -> String? {
-        if staying.count < spec.replicas { return "spec.replicas is now \(spec.replicas)" }
+        if staying.count < spec.replicas, record.adoption?.isActive != true {
+            return "spec.replicas is now \(spec.replicas)"
+        }
         guard !voters.canRemove(id) else { return nil }
         // Otherwise the scale-down and the replacement would each wait for the other.
         return staying.first { findings.losses[$0.name] != nil || $0.health == .unresponsive }

@@ -70,7 +70,8 @@ extension ClusterView {
         if let why = rolloutHalt {
             let message = "rollout halted (\(rolloutProgress)): \(why); change the spec to resume"
             findings.note(.unmet, .rolloutHalted, message)
-        } else if record.isAdopting {
+        } else if record.isAdopting || record.adoption?.isActive == true, editAwaitingBackup == nil
+        {
             findings.note(.underway, .adopting, rolloutProgress)
         } else if let edit = editAwaitingBackup {
             let cause: String? = seen.backupsBlocker ?? seen.backups?.failure

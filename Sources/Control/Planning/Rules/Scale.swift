@@ -4,7 +4,7 @@ extension ClusterView {
     /// Adds or removes one member at a time until `spec.replicas` holds. This also adds
     /// replacements, and the extra member of a surge.
     func scale(_ findings: Findings) -> [Proposal] {
-        guard spec.replicas > 0 else { return [] }
+        guard spec.replicas > 0, record.adoption?.isActive != true else { return [] }
         let hasSpare = staying.count > spec.replicas && !members.contains(where: \.isJoining)
         let wanted = spec.replicas + (isSurging && !hasSpare ? 1 : 0)
         guard staying.count != wanted else { return [] }

@@ -4,7 +4,10 @@ package import ClusterAPI
 /// released one never changes. Sources/Docs.docc/Reasons.md explains each.
 package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
     case addressTaken = "AddressTaken"
+    case adopted = "Adopted"
     case adopting = "Adopting"
+    case adoptionCanceled = "AdoptionCanceled"
+    case adoptionHeld = "AdoptionHeld"
     case alarmTakenBack = "AlarmTakenBack"
     case asExpected = "AsExpected"
     case asSpecified = "AsSpecified"

@@ -9,6 +9,8 @@ package enum Fact: Hashable, Sendable {
     case unlisted(member: String, at: Timestamp)
     /// Unmanaged voters count toward the quorum even when no member can list them.
     case unmanagedVoters([UnmanagedVoter])
+    /// An original member of an adopted StatefulSet is listed under a new ID.
+    indirect case rejoined(ClusterRecord.Member)
     /// The cluster serves for the first time since its last restore.
     case restoreServed(at: Timestamp)
     /// The member's data is corrupt. This is kept on its volume, not in the record.
@@ -17,7 +19,7 @@ package enum Fact: Hashable, Sendable {
     /// The members' copies of the record must be updated.
     package var changesMembership: Bool {
         switch self {
-        case .unlisted, .unmanagedVoters: true
+        case .unlisted, .unmanagedVoters, .rejoined: true
         case .hasLog, .restoreServed, .damaged: false
         }
     }
@@ -39,7 +41,11 @@ package enum Fact: Hashable, Sendable {
                 facts.append(.unlisted(member: member.name, at: seen.now.wall))
             }
         }
-        if let found = seen.observedUnmanagedVoters(record), found != record.unmanagedVoters ?? [] {
+        let rejoined = seen.confirmedList.map(record.rejoinedMembers) ?? []
+        facts += rejoined.map(Fact.rejoined)
+        if rejoined.isEmpty, let found = seen.observedUnmanagedVoters(record),
+            found != record.unmanagedVoters ?? []
+        {
             facts.append(.unmanagedVoters(found))
         }
         if record.recovery == nil, record.restores?.last?.awaitsService == true,
@@ -58,6 +64,7 @@ extension ClusterRecord {
             case .hasLog(let name): update(name) { $0.hasLog = true }
             case .unlisted(let name, let time): update(name) { $0.departure?.unlistedAt = time }
             case .unmanagedVoters(let found): unmanagedVoters = found.isEmpty ? nil : found
+            case .rejoined(let member): readmit(member)
             case .restoreServed(let time):
                 if let last = restores?.indices.last { restores?[last].served = time }
             case .damaged: continue

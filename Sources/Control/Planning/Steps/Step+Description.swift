@@ -6,6 +6,8 @@ extension Step: CustomStringConvertible {
         switch self {
         case .allocate(let count): "allocate names and ports for \(counted(count, "member"))"
         case .adopt(let endpoint): "adopt the cluster at \(endpoint)"
+        case .setAdoptionStage(let stage): "move the adoption to stage \(stage.rawValue)"
+        case .retirePod(let member): "scale the StatefulSet down by Pod \(member)"
         case .rebuildRecord: "rebuild the cluster record from the member directories"
         case .begin: "bootstrap the cluster"
         case .start(let member, .new): "start \(member) as an initial member"

@@ -5,7 +5,7 @@ extension Step {
         let voters = seen.serving.filter { !$0.probe.isLearner && !$0.isStopping }
         let name: String?
         switch self {
-        case .update, .restart, .defragment, .rollBack: name = target
+        case .update, .restart, .defragment, .rollBack, .retirePod: name = target
         case .remove(let id): name = voters.first { $0.probe.memberID == id }?.name
         default: return nil
         }

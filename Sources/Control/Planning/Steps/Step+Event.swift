@@ -1,9 +1,13 @@
+import ClusterAPI
+
 extension Step {
     /// The reason of the event that reports the step; nil if it has none.
     package var eventReason: Reason? {
         switch self {
         case .allocate: .planned
-        case .adopt: .adopting
+        case .setAdoptionStage(.complete): .adopted
+        case .setAdoptionStage(.canceled): .adoptionCanceled
+        case .adopt, .setAdoptionStage, .retirePod: .adopting
         case .rebuildRecord: .recordRebuilt
         case .begin: .bootstrapping
         case .start: .memberRestarted

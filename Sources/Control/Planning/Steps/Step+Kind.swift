@@ -5,6 +5,8 @@ extension Step {
         switch self {
         case .allocate: "AllocateCluster"
         case .adopt: "AdoptCluster"
+        case .setAdoptionStage: "SetAdoptionStage"
+        case .retirePod: "RetirePod"
         case .rebuildRecord: "RebuildRecord"
         case .begin: "BeginBootstrap"
         case .start: "StartMember"
@@ -70,7 +72,8 @@ extension Step {
             .trash(let member), .putAside(let member, _), .putBack(let member, _),
             .addLearner(let member), .recordLearner(let member, _), .promote(let member),
             .recordVoter(let member), .defragment(let member), .update(let member),
-            .reconfigure(let member, _), .markUpdated(let member), .rollBack(let member, _):
+            .reconfigure(let member, _), .markUpdated(let member), .rollBack(let member, _),
+            .retirePod(let member):
             member
         case .remove(let id): "\(id)"
         case .chooseSurvivor(let member): member
@@ -81,7 +84,7 @@ extension Step {
             .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld, .saveReplacedData,
             .skipReplacedData, .enableAuthentication, .updateRootUsers, .disableAuthentication,
             .reserveSeed, .prepareSeed, .releaseSeed, .releaseReplacedMembers, .deferSalvage,
-            .enableDowngrade, .cancelDowngrade:
+            .enableDowngrade, .cancelDowngrade, .setAdoptionStage:
             nil
         }
     }

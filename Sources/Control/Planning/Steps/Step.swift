@@ -53,6 +53,12 @@ package enum Step: Hashable, Sendable {
     case remove(id: EtcdMemberID)
     case moveLeader(to: String)
 
+    // Adoption of a StatefulSet.
+
+    case setAdoptionStage(Adoption.Stage)
+    /// Scale the StatefulSet down by its last Pod.
+    case retirePod(member: String)
+
     // Maintenance.
 
     case compareHashes
@@ -138,7 +144,7 @@ package enum Step: Hashable, Sendable {
     package var isDisruptive: Bool {
         switch self {
         case .stop, .discard, .restart, .moveLeader, .remove, .trash, .defragment, .update,
-            .rollBack:
+            .rollBack, .retirePod:
             true
         case .purge, .allocate, .adopt, .rebuildRecord, .begin, .start, .resetFailedStart,
             .markBootstrapped, .setDesiredState, .markForRemoval, .cancelRemoval, .putAside,
@@ -148,7 +154,8 @@ package enum Step: Hashable, Sendable {
             .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed,
             .retireOld, .saveReplacedData, .skipReplacedData, .enableAuthentication,
             .updateRootUsers, .disableAuthentication, .reserveSeed, .prepareSeed, .releaseSeed,
-            .makeRoom, .releaseReplacedMembers, .deferSalvage, .enableDowngrade, .cancelDowngrade:
+            .makeRoom, .releaseReplacedMembers, .deferSalvage, .enableDowngrade, .cancelDowngrade,
+            .setAdoptionStage:
             false
         }
     }

@@ -17,7 +17,10 @@ extension ClusterView {
     }
 
     /// The next member to join is the extra one of a surge.
-    var needsSurgeMember: Bool { staying.count == spec.replicas && isSurging }
+    var needsSurgeMember: Bool {
+        if let adoption = record.adoption, adoption.isActive { return adoption.stage == .joining }
+        return staying.count == spec.replicas && isSurging
+    }
 
     /// A new member gets the rollout's configuration: it joins for a surge, or a healthy voter has
     /// proven that configuration, or the learner already has it.
@@ -42,7 +45,7 @@ extension ClusterView {
     var rolloutProgress: String {
         let done = members.count { !isOutdated($0) && $0.record.next == nil }
         let state =
-            if record.isAdopting {
+            if record.isAdopting || record.adoption?.isActive == true {
                 "managed by this operator"
             } else if record.members.contains(where: record.hasOldPeerScheme) {
                 "on \(record.rollout?.tls?.securesPeers == true ? "https" : "http") peer URLs"
@@ -73,8 +76,10 @@ extension ClusterView {
     /// The edited field that changes the members' version or address, until a backup has been taken
     /// since the edit (safety rule 22, staged changes).
     var editAwaitingBackup: String? {
-        guard spec.upgrade.backupFirst == .required, let backups = seen.backups, !record.isAdopting
-        else { return nil }
+        guard spec.upgrade.backupFirst == .required, let backups = seen.backups else { return nil }
+        if record.isAdopting {
+            return record.adoption?.stage == .joining && backups.last == nil ? "spec.adopt" : nil
+        }
         if let last = backups.last, last.incarnation == record.incarnation,
             last.generation >= record.accepted.metadata.generation
         {

@@ -47,7 +47,10 @@ final class EvictionHold: Sendable {
             // `disruptedPods` until its Pod is terminating, so the Pods must be read afterwards.
             let evicted = try await raiseBudget(record)["status", "disruptedPods"].fields
             for name in others where leaving == nil {
-                let pod = try await reader.find(.pods, name, record)
+                let pod =
+                    record.member(name)?.adopted == nil
+                    ? try await reader.find(.pods, name, record)
+                    : try await reader.read(.pods, name, namespace: record.namespace)
                 if evicted[name] != nil || pod?.isTerminating != false { leaving = name }
             }
         }
@@ -67,7 +70,7 @@ final class EvictionHold: Sendable {
         // A paused cluster must not block drains for good.
         let isPaused = record.accepted.spec.paused
         if !isPaused, !record.promotableLearners.isEmpty { return raisedBudget(record) }
-        let last = shared.lastEnsured(.disruptionBudgets, record.name)
+        let last = shared.lastEnsured(.disruptionBudgets, record.budgetName)
         let isRaised = last?.annotations[Self.holdKey] != nil
         if isPaused, !isRaised { return nil }
         return ClusterObjects(record, owner: context.owner).disruptionBudget
@@ -78,7 +81,7 @@ final class EvictionHold: Sendable {
         if state.withLock({ $0.hasReadBudget }) { return }
         let stored: Object?
         do throws(OperatorError) {
-            stored = try await reader.find(.disruptionBudgets, record.name, record)
+            stored = try await reader.find(.disruptionBudgets, record.budgetName, record)
         } catch {
             // Ensuring the PDB fails in the same way, and reports it.
             return
@@ -94,7 +97,7 @@ final class EvictionHold: Sendable {
     /// Returns the stored PDB.
     private func raiseBudget(_ record: ClusterRecord) async throws(OperatorError) -> Object {
         // A forced apply would take over any PDB with this name.
-        _ = try await reader.find(.disruptionBudgets, record.name, record)
+        _ = try await reader.find(.disruptionBudgets, record.budgetName, record)
         let budget = raisedBudget(record)
         // Noted first, so that `maintain` lowers it even if the response is lost.
         shared.noteEnsured(.disruptionBudgets, budget)
@@ -108,7 +111,7 @@ final class EvictionHold: Sendable {
     private func raisedBudget(_ record: ClusterRecord) -> Object {
         var budget = ClusterObjects(record, owner: context.owner).disruptionBudget
         // A removed voter's Pod is still selected and ready for a moment, so it counts too.
-        let selected: Int = record.members.count { $0.isVoter }
+        let selected: Int = record.managedMembers.count { $0.isVoter }
         // After a promotion, the new voter may allow one eviction, unless it is the second voter.
         let quorum: Int = VoterSet.quorum(of: selected + record.promotableLearners.count)
         budget["spec", "minAvailable"] = .integer(Int64(max(selected, quorum)))

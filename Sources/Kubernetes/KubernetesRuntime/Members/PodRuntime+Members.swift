@@ -41,10 +41,6 @@ extension PodRuntime {
 
     package func release(uid: String) async {}
 
-    package func adoptionBlocker(at clientURL: String) async -> String? {
-        "adoption is not supported on Kubernetes"
-    }
-
     // MARK: - Starting and stopping
 
     package func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String? {
@@ -179,6 +175,8 @@ extension PodRuntime {
         _ member: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> String? {
+        // Its PVC is not the operator's.
+        if record.member(member)?.adopted != nil { return nil }
         var state = objectState(of: record)
         state.members[member] = try await readObjects(of: member, in: record)
         try await applier.pursue(.trash(member: member), in: state).check()

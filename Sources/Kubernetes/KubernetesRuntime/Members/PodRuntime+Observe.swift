@@ -10,7 +10,7 @@ extension PodRuntime {
         guard let record = record.withLock({ $0 }) else { return }
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await self.inspectWork(record) }
-            for member in record.members {
+            for member in record.managedMembers {
                 group.addTask { await self.agents.inspect(member.name, in: record) }
             }
         }

@@ -32,11 +32,13 @@ package struct ClusterObjects: Sendable {
     // MARK: - Shared objects
 
     package var disruptionBudget: Object {
-        let voters = record.voters.count
+        let voters = record.voters.count { $0.adopted == nil }
         var selector = incarnationLabels
         selector[MetadataKey.voter] = "true"
-        let minAvailable: Int = max(VoterSet.quorum(of: voters), voters - 1)
-        var budget = ownedObject(record.name)
+        // Original members can be evicted under a budget of their own.
+        let minAvailable: Int =
+            record.isAdopting ? voters : max(VoterSet.quorum(of: voters), voters - 1)
+        var budget = ownedObject(record.budgetName)
         budget["spec", "minAvailable"] = .integer(Int64(minAvailable))
         budget["spec", "selector", "matchLabels"] = .strings(selector)
         return budget
@@ -94,7 +96,7 @@ package struct ClusterObjects: Sendable {
     func ownedObject(_ name: String, under settings: ClusterSpec.Pod = ClusterSpec.Pod()) -> Object
     {
         var result = object(name, under: settings)
-        result["metadata", "ownerReferences"] = [owner]
+        if record.ownsObjects { result["metadata", "ownerReferences"] = [owner] }
         return result
     }
 }

@@ -23,6 +23,10 @@ enum MetadataKey {
     static let commonLabels = "etcd-operator.dev/common-labels"
     /// The same for `spec.commonAnnotations`.
     static let commonAnnotations = "etcd-operator.dev/common-annotations"
+    /// On a Service of an adopted StatefulSet: the UID of the cluster that it leads to.
+    static let adoptedBy = "etcd-operator.dev/adopted-by"
+    /// On such a Service: the fields that were changed, as they were before.
+    static let original = "etcd-operator.dev/original"
     /// On the EtcdCluster, set by a user: comma-separated member IDs.
     static let lostMembers = "etcd-operator.dev/lost-members"
 }

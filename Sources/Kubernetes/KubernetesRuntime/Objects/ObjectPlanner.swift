@@ -50,7 +50,7 @@ extension ObjectState {
     fileprivate func upkeep() -> [ObjectAction] {
         let wanted = record.podNames
         let leftovers = members.keys.filter { !wanted.contains($0) }.sorted()
-        let (all, count) = (tenants, record.members.count)
+        let (all, count) = (tenants, record.managedMembers.count)
         // In the order of their claim to room. A restore is of no use without the work Pod.
         return leftovers.flatMap(removeLeftover) + all.prefix(count).flatMap(maintain)
             + workUpkeep() + all.dropFirst(count).flatMap(maintain)
@@ -58,7 +58,7 @@ extension ObjectState {
 
     /// The members, followed by a seed and replaced members.
     private var tenants: [Tenant] {
-        var tenants = record.members.map { member in
+        var tenants = record.managedMembers.map { member in
             var tenant = Tenant(
                 member: member,
                 record: record,
@@ -220,7 +220,7 @@ extension ObjectState {
         var metadata = CommonMetadata(record.accepted.spec, under: settings)
             .patch(labels: pod.labels, annotations: pod.annotations)
         // The EtcdCluster may have been deleted with `--cascade=orphan` and applied again.
-        if !pod.hasOwner { metadata["ownerReferences"] = [defaults.owner] }
+        if !pod.hasOwner, record.ownsObjects { metadata["ownerReferences"] = [defaults.owner] }
         return metadata
     }
 

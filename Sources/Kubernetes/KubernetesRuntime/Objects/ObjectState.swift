@@ -66,6 +66,11 @@ extension ClusterRecord {
     /// A recovery needs its agents until it has been canceled.
     var wantsNoPods: Bool { recovery == nil && (desired != .up || accepted.spec.replicas == 0) }
 
+    /// During an adoption, deleting the EtcdCluster must not take voters from the original members.
+    var ownsObjects: Bool { adoption?.isActive != true }
+
+    var budgetName: String { adoption?.budgetName ?? name }
+
     func wantsNoPod(for member: String) -> Bool {
         wantsNoPods || recovery?.room?.members.contains(member) == true
     }
@@ -94,7 +99,7 @@ extension ClusterRecord {
 
     /// The members, and those that a recovery builds, retires or has yet to save.
     var podNames: Set<String> {
-        var names = Set(members.map(\.name) + replacedMemberNames)
+        var names = Set(managedMembers.map(\.name) + replacedMemberNames)
         names.formUnion(recovery?.retiring ?? [])
         if let seed = clusterWithSeed?.members.first { names.insert(seed.name) }
         return names

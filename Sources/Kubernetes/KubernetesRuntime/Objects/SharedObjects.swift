@@ -51,8 +51,11 @@ final class SharedObjects: Sendable {
         var wanted: [(APIResource, Object)] = [(.secrets, objects.secret(data: [:]))]
         if !record.accepted.spec.paused {
             wanted.append((.services, objects.peerService))
-            wanted.append((.services, objects.clientService))
-            if record.accepted.spec.networkPolicy.isEnabled {
+            // Until then, the Service's name may be the original release's, and the policy would
+            // shut the original members out.
+            let isOwn = record.adoption.map { $0.stage == .complete } ?? true
+            if isOwn { wanted.append((.services, objects.clientService)) }
+            if isOwn, record.accepted.spec.networkPolicy.isEnabled {
                 let policy = objects.networkPolicy(operatorNamespace: context.operatorNamespace)
                 wanted.append((.networkPolicies, policy))
                 state.withLock { $0.hasNoPolicy = false }

@@ -79,15 +79,7 @@ private struct CertificateSecrets: CertificateStore {
     }
 
     func read(_ source: ClusterSpec.TLS.Source) async throws(OperatorError) -> CertificateBundle {
-        guard let name = source.secretName else {
-            throw OperatorError(.refused, "each entry of spec.tls.provided needs a secretName")
-        }
-        let texts = try await runtime.secrets.texts(
-            of: ["tls.crt", "tls.key", "ca.crt"],
-            in: name,
-            field: "spec.tls.provided"
-        )
-        return CertificateBundle(certificate: texts[0], key: texts[1], authorities: texts[2])
+        try await runtime.readCertificates(source)
     }
 }
 
@@ -144,6 +136,22 @@ private struct AgentDelivery: CertificateDelivery {
 }
 
 extension PodRuntime {
+    func readCertificates(
+        _ source: ClusterSpec.TLS.Source
+    ) async throws(OperatorError) -> CertificateBundle {
+        guard let name = source.secretName else {
+            throw OperatorError(.refused, "each entry of spec.tls.provided needs a secretName")
+        }
+        let (keys, field) = (source.keys, "spec.tls.provided")
+        let own =
+            [keys.certificate, keys.privateKey] + (source.caSecretName == nil ? [keys.ca] : [])
+        var texts = try await secrets.texts(of: own, in: name, field: field)
+        if let other = source.caSecretName {
+            texts += try await secrets.texts(of: [keys.ca], in: other, field: field)
+        }
+        return CertificateBundle(certificate: texts[0], key: texts[1], authorities: texts[2])
+    }
+
     /// The flags that name the member's certificate files; empty if it starts without TLS.
     func certificateArguments(of member: ClusterRecord.Member) throws(OperatorError) -> [String] {
         guard let tls = (member.next ?? member.launch)?.tls else { return [] }

@@ -12,8 +12,10 @@ import TLS
 /// stays while its Secret is missing or damaged.
 struct OperatorIdentity: Sendable {
     var certificates: ClientCertificates?
+    /// From `spec.tls.provided`, for an adoption that has no `certificates` yet.
+    var provided: CertificateBundle?
     var managed: RootUsers?
-    /// From `spec.auth.credentialsSecretRef`.
+    /// From `spec.auth.credentialsSecretRef`, or root until an adopted cluster has `managed`.
     var named: EtcdUser?
     /// Why a Secret with passwords cannot be used. `PodPasswords` reports it.
     var problem: OperatorError?
@@ -49,7 +51,9 @@ extension PodRuntime {
 
     private func podAddress(of host: String) -> String? {
         let member = String(host.prefix { $0 != "." })
-        guard host == "\(member).\(context.name.peerDomain)" else { return nil }
+        guard host == "\(member).\(context.name.peerDomain)" else {
+            return originalAddresses.withLock { $0[host] }
+        }
         return agents[member].evidence.pod?.address
     }
 
@@ -63,14 +67,46 @@ extension PodRuntime {
     }
 
     private func currentTLS() throws(OperatorError) -> TLSSettings {
-        guard let certificates = identity.withLock({ $0.certificates }) else {
+        let known = identity.withLock { $0 }
+        let issued = known.certificates.map { clients in
+            CertificateBundle(
+                certificate: clients.operator.certificate,
+                key: clients.operator.key,
+                authorities: clients.authorities
+            )
+        }
+        guard let certificates = issued ?? known.provided else {
             throw OperatorError(.state, "the operator has no certificate for \(context.name)")
         }
         var settings = TLSSettings()
         settings.trustedCAs = .text(certificates.authorities)
-        settings.certificate = .text(certificates.operator.certificate)
-        settings.key = .text(certificates.operator.key)
+        settings.certificate = .text(certificates.certificate)
+        settings.key = .text(certificates.key)
         return settings
+    }
+
+    /// Reads what the operator needs to reach a cluster that has no record yet.
+    func loadIdentity(toAdopt spec: ClusterSpec) async throws(OperatorError) {
+        let user = try await namedUser(spec.auth, fallsBackToRoot: true)
+        identity.withLock { $0.named = user }
+        guard spec.tls.mode == .provided else { return }
+        var bundle = try await readCertificates(spec.tls.provided.operator)
+        bundle.authorities +=
+            "\n" + (try await readCertificates(spec.tls.provided.server).authorities)
+        let provided = bundle
+        identity.withLock { $0.provided = provided }
+    }
+
+    private func namedUser(
+        _ auth: ClusterSpec.Auth,
+        fallsBackToRoot: Bool
+    ) async throws(OperatorError) -> EtcdUser? {
+        let store = PasswordSecrets(runtime: self)
+        if let reference = auth.credentialsSecretRef { return try await store.user(in: reference) }
+        guard fallsBackToRoot, auth.enabled == true, auth.rootPassword.secretKeyRef != nil else {
+            return nil
+        }
+        return etcdUser(inFile: Array("root:\(try await store.read(auth.rootPassword))".utf8))
     }
 
     /// Follows the Secrets with passwords. A cluster that uses none causes no request.
@@ -78,16 +114,6 @@ extension PodRuntime {
         let auth = record.accepted.spec.auth
         let store = PasswordSecrets(runtime: self)
         var failure: OperatorError?
-        do throws(OperatorError) {
-            var named: EtcdUser?
-            if let reference = auth.credentialsSecretRef {
-                named = try await store.user(in: reference)
-            }
-            let current = named
-            identity.withLock { $0.named = current }
-        } catch {
-            failure = error
-        }
         // Authentication stays on if `enabled` is removed from the spec.
         if record.usesSecurityFeatures || identity.withLock({ $0.wasAskedToLogIn }) {
             do throws(OperatorError) {
@@ -95,8 +121,15 @@ extension PodRuntime {
                     try await store.publishRoot(of: users, in: record)
                 }
             } catch {
-                failure = failure ?? error
+                failure = error
             }
+        }
+        do throws(OperatorError) {
+            let lacksUser = record.adoption != nil && identity.withLock { $0.managed == nil }
+            let named = try await namedUser(auth, fallsBackToRoot: lacksUser)
+            identity.withLock { $0.named = named }
+        } catch {
+            failure = error
         }
         let problem = failure
         identity.withLock { $0.problem = problem }

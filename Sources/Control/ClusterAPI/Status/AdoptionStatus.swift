@@ -1,0 +1,37 @@
+/// How far the adoption of a StatefulSet has come.
+package struct AdoptionStatus: Hashable, Sendable, Codable {
+    package enum Stage: String, CaseIterable, Hashable, Sendable, Codable {
+        /// New members join, and the StatefulSet's objects are unchanged.
+        case joining = "Joining"
+        /// Clients' Services and DNS names move to the new members.
+        case switching = "Switching"
+        /// The original members leave. From here on, there is no way back.
+        case retiring = "Retiring"
+        case complete = "Complete"
+        /// The Services move back, and the new members leave.
+        case canceling = "Canceling"
+        case canceled = "Canceled"
+    }
+
+    package var statefulSet: String
+    package var stage: Stage
+    /// What is left for the user to do.
+    package var nextSteps: [String]?
+
+    package init(statefulSet: String, stage: Stage, nextSteps: [String]?) {
+        self.statefulSet = statefulSet
+        self.stage = stage
+        self.nextSteps = nextSteps
+    }
+
+    static let fields: [StatusField] = [
+        StatusField("status.adoption", .object, "Progress of spec.adopt on Kubernetes."),
+        StatusField("status.adoption.statefulSet", .text, "StatefulSet that is being adopted."),
+        StatusField(
+            "status.adoption.stage",
+            .choice(Stage.allCases.map(\.rawValue)),
+            "Current stage. The adoption can be canceled until Retiring."
+        ),
+        StatusField("status.adoption.nextSteps", .texts, "What is left for you to do."),
+    ]
+}

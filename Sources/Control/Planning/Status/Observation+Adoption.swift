@@ -1,0 +1,35 @@
+import ClusterAPI
+
+extension Observation {
+    var adoptionStatus: AdoptionStatus? {
+        guard case .read(let record) = record, let adoption = record.adoption,
+            adoption.stage != .complete || spec.adopt != nil
+        else { return nil }
+        let source = "StatefulSet \(adoption.statefulSet)"
+        let steps: [String] =
+            switch adoption.stage {
+            case .complete:
+                [
+                    "delete \(source) now, so that nothing scales it up again; keep its Services "
+                        + "and Secrets",
+                    "if Helm installed it, do not run `helm uninstall`, which deletes those too: "
+                        + "run `kubectl delete secret -l owner=helm,name=RELEASE`, or disable the "
+                        + "subchart",
+                    "delete its PVCs once you have a backup of this cluster",
+                    "remove spec.adopt, and the Role and RoleBinding \(record.name)-adoption",
+                ]
+            case .canceled:
+                [
+                    "to try again, set spec.adopt.action to Proceed",
+                    "to clean up, delete this EtcdCluster, and the PVCs, ConfigMaps, Secrets, "
+                        + "Roles and RoleBindings labeled etcd-operator.dev/cluster=\(record.name)",
+                ]
+            default: ["do not upgrade, sync or scale \(source) until the adoption has ended"]
+            }
+        return AdoptionStatus(
+            statefulSet: adoption.statefulSet,
+            stage: adoption.stage,
+            nextSteps: steps
+        )
+    }
+}

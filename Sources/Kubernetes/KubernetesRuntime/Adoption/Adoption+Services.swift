@@ -1,0 +1,155 @@
+import ClusterAPI
+package import KubernetesAPI
+package import Planning
+
+/// Decides how the Services of an adopted StatefulSet change.
+extension Adoption {
+    /// Whether the Service selects some of the StatefulSet's Pods.
+    package func isSelected(by service: Object) -> Bool {
+        var selector = service["spec", "selector"].stringFields
+        if let pod = selector.removeValue(forKey: "statefulset.kubernetes.io/pod-name") {
+            guard (0..<9).map(podName).contains(pod) else { return false }
+        } else if selector.isEmpty {
+            return false
+        }
+        selector["apps.kubernetes.io/pod-index"] = nil
+        return selector.allSatisfy { podLabels[$0.key] == $0.value }
+    }
+
+    /// Whether clients may reach the original members through the Service.
+    package func serves(_ service: Object) -> Bool {
+        guard isSelected(by: service) else { return false }
+        return service.name == headlessService
+            || service["spec", "ports"].items.contains(where: isClientPort)
+    }
+
+    package func isClientPort(_ port: Object) -> Bool {
+        let target = port["targetPort"].isNull ? port["port"] : port["targetPort"]
+        let number = target.intValue.map { Int($0) } ?? target.stringValue.flatMap { portNames[$0] }
+        return number == clientPort
+    }
+
+    /// The Service as the stage needs it. What it was before is kept in an annotation, so that one
+    /// write changes both.
+    func desired(_ service: Object, _ objects: ClusterObjects) -> Object {
+        let record = objects.record
+        let isClaimed = service.labels[MetadataKey.adoptedBy] == record.uid
+        // It has become the cluster's own client Service.
+        if service.labels[MetadataKey.uid] == record.uid { return service }
+        switch stage {
+        case .joining, .canceled: return service
+        case .canceling: return isClaimed ? service.released : service
+        case .switching, .retiring: guard isClaimed || serves(service) else { return service }
+        case .complete: guard isClaimed else { return service }
+        }
+        var result = isClaimed ? service : service.claimed(by: record.uid)
+        // The original members find each other through it.
+        if service.name == headlessService, stage != .complete { return result }
+        result["spec", "selector"] = .strings(objects.incarnationLabels)
+        result["spec", "publishNotReadyAddresses"] = .null
+        let ports = service["spec", "ports"].items.map { port -> Object in
+            var moved = port
+            if isClientPort(port), port["targetPort"] != "client" { moved["targetPort"] = 2379 }
+            return moved
+        }
+        if !ports.isEmpty { result["spec", "ports"] = .list(ports) }
+        if stage == .complete, service.name == record.name {
+            result["metadata", "labels", MetadataKey.uid] = .string(record.uid)
+        }
+        return result
+    }
+}
+
+extension Object {
+    /// They ask Helm and Argo CD not to delete an object that their manifests no longer have.
+    private static let keepAnnotations = [
+        "helm.sh/resource-policy": "keep",
+        "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
+    ]
+
+    var withKeepAnnotations: Object {
+        var result = self
+        result["metadata", "annotations"] = .strings(
+            annotations.merging(Self.keepAnnotations) { own, _ in own }
+        )
+        return result
+    }
+
+    fileprivate func claimed(by uid: String) -> Object {
+        var original: Object = [:]
+        for key in ["selector", "ports", "publishNotReadyAddresses"] {
+            original[key] = self["spec", key]
+        }
+        original["addedAnnotations"] = .strings(
+            Self.keepAnnotations.keys.filter { annotations[$0] == nil }.sorted()
+        )
+        var result = withKeepAnnotations
+        result["metadata", "labels", MetadataKey.adoptedBy] = .string(uid)
+        result["metadata", "annotations", MetadataKey.original] = .string(original.json)
+        return result
+    }
+
+    /// Unchanged if the annotation was lost.
+    fileprivate var released: Object {
+        let text = annotations[MetadataKey.original] ?? ""
+        guard let original = try? Object(json: Array(text.utf8)) else { return self }
+        var result = self
+        for key in ["selector", "ports", "publishNotReadyAddresses"] {
+            result["spec", key] = original[key]
+        }
+        for key in original["addedAnnotations"].items.compactMap(\.stringValue) {
+            result["metadata", "annotations", key] = .null
+        }
+        result["metadata", "annotations", MetadataKey.original] = .null
+        result["metadata", "labels", MetadataKey.adoptedBy] = .null
+        return result
+    }
+
+    /// The JSON merge patch that turns `old` into this value.
+    func patch(from old: Object) -> Object {
+        guard case .map(let new) = self, case .map(let before) = old else { return self }
+        var changes: [String: Object] = [:]
+        for key in Set(new.keys).union(before.keys) where new[key] != before[key] {
+            changes[key] = new[key]?.patch(from: before[key] ?? .null) ?? Object.null
+        }
+        return .map(changes)
+    }
+}
+
+extension ClusterName {
+    /// The Service that the DNS names of an adopted StatefulSet's Pods resolve to.
+    var aliasServiceName: String { "\(name)-adopted" }
+}
+
+extension ClusterObjects {
+    func aliasService(for adoption: Adoption) -> Object {
+        var port: Object = ["name": "client", "targetPort": 2379]
+        port["port"] = .integer(Int64(adoption.clientPort))
+        var service = ownedObject(record.cluster.aliasServiceName)
+        service["spec", "selector"] = .strings(incarnationLabels)
+        service["spec", "ports"] = [port]
+        return service
+    }
+
+    /// Adds an address to the DNS name of each original Pod. It is a Service's, so it reaches a
+    /// ready member whichever is replaced, and takes no connection to a peer port.
+    func aliases(for adoption: Adoption, at address: String) -> Object {
+        var slice = ownedObject(record.cluster.aliasServiceName)
+        slice["metadata", "labels", "kubernetes.io/service-name"] = .string(
+            adoption.headlessService
+        )
+        slice["metadata", "labels", "endpointslice.kubernetes.io/managed-by"] = "etcd-operator.dev"
+        slice["metadata", "labels", "service.kubernetes.io/headless"] = ""
+        slice["addressType"] = address.contains(":") ? "IPv6" : "IPv4"
+        slice["ports"] = [["name": "client", "port": .integer(Int64(adoption.clientPort))]]
+        slice["endpoints"] = .list(
+            adoption.members.map { member in
+                [
+                    "hostname": .string(member.name), "addresses": [.string(address)],
+                    "conditions": ["ready": true],
+                ]
+            }
+        )
+        return slice
+    }
+}

@@ -1,0 +1,115 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Planning
+import Synchronization
+
+/// Keeps the Services and DNS names of an adopted StatefulSet as the adoption's stage needs them.
+final class ClientRoutes: Sendable {
+    private struct State {
+        /// What was last ensured, and when.
+        var ensured: (stage: Adoption.Stage, incarnation: Int, at: Duration)?
+        var routedSince: Duration?
+        var failure: OperatorError?
+    }
+
+    private let context: ClusterContext
+    private let reader: ObjectReader
+    private let state = Mutex(State())
+
+    init(_ context: ClusterContext) {
+        self.context = context
+        reader = ObjectReader(context: context)
+    }
+
+    /// Since when nothing had to be changed for this stage, on the monotonic clock.
+    func routedSince(for stage: Adoption.Stage) -> Duration? {
+        state.withLock { $0.ensured?.stage == stage ? $0.routedSince : nil }
+    }
+
+    var failure: OperatorError? { state.withLock { $0.failure } }
+
+    func ensure(_ record: ClusterRecord) async {
+        guard let adoption = record.adoption, adoption.stage != .joining,
+            adoption.stage != .canceled, !record.accepted.spec.paused
+        else { return state.withLock { $0 = State() } }
+        let known = state.withLock { $0 }
+        let now = context.clocks.monotonicNow()
+        let isSame =
+            known.ensured?.stage == adoption.stage
+            && known.ensured?.incarnation == record.incarnation
+        // Helm or Argo CD may put a selector back.
+        let interval: Duration = adoption.isActive ? .seconds(5) : .seconds(60)
+        if isSame, let last = known.ensured, now - last.at < interval { return }
+        do throws(OperatorError) {
+            let hasChanged = try await route(adoption, ClusterObjects(record, owner: context.owner))
+            let since = (isSame && !hasChanged ? known.routedSince : nil) ?? now
+            let ensured = (stage: adoption.stage, incarnation: record.incarnation, at: now)
+            state.withLock { $0 = State(ensured: ensured, routedSince: since) }
+        } catch {
+            if error != known.failure { context.warn("cannot route the clients", error) }
+            state.withLock { $0 = State(failure: error) }
+        }
+    }
+
+    /// Returns whether an original Service was changed.
+    private func route(
+        _ adoption: Adoption,
+        _ objects: ClusterObjects
+    ) async throws(OperatorError) -> Bool {
+        let record = objects.record
+        let alias = record.cluster.aliasServiceName
+        // Each throws if the name is someone else's.
+        _ = try await reader.find(.services, alias, record)
+        let slice = try await reader.find(.endpointSlices, alias, record)
+        let (api, namespace) = (context.api, record.namespace)
+        do throws(APIError) {
+            let services = try await api.list(.services, namespace: namespace)
+            var hasChanged = false
+            for service in services {
+                var patch = adoption.desired(service, objects).patch(from: service)
+                if patch.fields.isEmpty { continue }
+                patch["metadata", "resourceVersion"] = .string(service.resourceVersion)
+                try await api.mergePatch(.services, namespace: namespace, name: service.name, patch)
+                hasChanged = true
+            }
+            // A user who no longer needs the Pods' names deletes or unlabels the headless Service.
+            let isReleased = !services.contains { service in
+                service.name == adoption.headlessService
+                    && service.labels[MetadataKey.adoptedBy] == record.uid
+            }
+            if adoption.stage == .canceling || adoption.stage == .complete && isReleased {
+                guard let uid = slice?.uid else { return hasChanged }
+                try await api.delete(.endpointSlices, namespace: namespace, name: alias, uid: uid)
+                return true
+            }
+            let stored = try await api.apply(.services, objects.aliasService(for: adoption))
+            let address = stored["spec", "clusterIP"].stringValue ?? ""
+            try await api.apply(.endpointSlices, objects.aliases(for: adoption, at: address))
+            if adoption.stage == .retiring { try await keepSecrets(of: record) }
+            return hasChanged
+        } catch {
+            let what = "cannot change the Services of StatefulSet \(adoption.statefulSet): \(error)"
+            throw OperatorError(.state, what)
+        }
+    }
+
+    /// The spec names Secrets of the original release, which the cluster goes on using.
+    private func keepSecrets(of record: ClusterRecord) async throws(APIError) {
+        let spec = record.accepted.spec
+        var names = spec.tls.provided.sources.flatMap {
+            [$0.source.secretName, $0.source.caSecretName]
+        }
+        names.append(spec.auth.rootPassword.secretKeyRef?.name)
+        names += spec.pod.volumes.map { Object($0)["secret", "secretName"].stringValue }
+        for name in Set(names.compactMap { $0 }).sorted() {
+            let secret = try await context.api.get(
+                .secrets,
+                namespace: record.namespace,
+                name: name
+            )
+            guard let secret, secret.withKeepAnnotations != secret else { continue }
+            try await context.api.update(.secrets, secret.withKeepAnnotations)
+        }
+    }
+}

@@ -1,0 +1,143 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// Single decisions. The Kubernetes simulator runs whole adoptions.
+@Suite struct StatefulSetAdoptionTests {
+    private static let source = Adoption(
+        statefulSet: "etcd",
+        headlessService: "etcd-headless",
+        podLabels: [:],
+        portNames: [:],
+        budgetName: nil
+    )
+
+    private static func entry(_ ordinal: Int, clientURLs: [String]) -> MemberList.Entry {
+        MemberList.Entry(
+            id: "e\(ordinal)",
+            name: "etcd-\(ordinal)",
+            isLearner: false,
+            peerURLs: ["http://etcd-\(ordinal).etcd-headless.shop.svc:2380"],
+            clientURLs: clientURLs
+        )
+    }
+
+    /// One original member, which leads, and `newcomers` managed voters.
+    private func observation(
+        _ stage: Adoption.Stage,
+        newcomers: Int = 2,
+        action: ClusterSpec.Adoption.Action = .proceed,
+        leader: String = "etcd-0"
+    ) -> Observation {
+        var cluster = EtcdCluster(metadata: Metadata(name: "db"))
+        cluster.spec.replicas = 1
+        cluster.spec.maintenance.hashCheck = .zero
+        cluster.spec.adopt = "http://etcd-0.etcd-headless.shop.svc:2379"
+        cluster.spec.adoption.statefulSet = "etcd"
+        cluster.spec.adoption.action = action
+        func slot(_ ordinal: Int) -> ClusterRecord.Slot {
+            .init(member: "db-\(ordinal)", domain: "db-peers.shop.svc")
+        }
+        var record = ClusterRecord(
+            cluster: cluster,
+            uid: "u",
+            token: "t",
+            slots: [slot(0)],
+            source: ""
+        )
+        let entry = Self.entry(0, clientURLs: [cluster.spec.adopt ?? ""])
+        record.adopt(
+            MemberList(clusterID: "c1", entries: [entry]),
+            at: [.init(clientURL: entry.clientURLs[0], peerURL: entry.peerURLs[0])],
+            from: Self.source
+        )
+        record.adoption?.stage = stage
+        for ordinal in 1..<(newcomers + 1) {
+            record.allocateMember(in: slot(ordinal))
+            record.update("db-\(ordinal)") { member in
+                (member.id, member.isVoter) = ("a\(ordinal)", true)
+                (member.launched, member.hasLog) = (true, true)
+            }
+        }
+        var seen = DryRun(of: record, ledBy: leader, at: Timestamp(seconds: 1_800_000_000)).seen
+        seen.adoption = AdoptionObservation()
+        seen.adoption?.replicas = 1
+        seen.adoption?.pods = ["etcd-0"]
+        seen.adoption?.routedSince = .zero
+        return seen
+    }
+
+    @Test func `members are matched to Pods, whatever they advertise`() throws {
+        let entries = [
+            Self.entry(1, clientURLs: ["http://etcd.shop.svc:2379"]),
+            Self.entry(0, clientURLs: ["http://localhost:4001", "https://localhost:2379"]),
+        ]
+        let list = MemberList(clusterID: "c1", entries: entries)
+        let matched = try Self.source.match(list, toPods: 2, endpoint: "https://etcd:2379")
+        #expect(
+            matched.entries.map(\.clientURLs) == [
+                ["https://etcd-0.etcd-headless.shop.svc:2379"],
+                ["http://etcd-1.etcd-headless.shop.svc:2379"],
+            ]
+        )
+        #expect(throws: Adoption.Mismatch.self) {
+            try Self.source.match(list, toPods: 1, endpoint: "http://etcd:2379")
+        }
+    }
+
+    @Test func `a cluster of one gets two new members`() {
+        #expect(plan(observation(.joining, newcomers: 1)).steps == [.allocateMember])
+        #expect(plan(observation(.joining)).steps == [.compareHashes])
+    }
+
+    @Test func `no Pod is retired before cached DNS answers have expired`() {
+        var seen = observation(.switching)
+        #expect(plan(seen).steps == [.setAdoptionStage(.retiring)])
+        seen.adoption?.routedSince = seen.now.monotonic - .seconds(30)
+        #expect(plan(seen).steps.isEmpty)
+    }
+
+    @Test func `the leadership moves before a Pod is retired`() {
+        #expect(plan(observation(.retiring)).steps == [.moveLeader(to: "db-1")])
+    }
+
+    @Test func `a member is removed only once its Pod is gone`() {
+        var seen = observation(.retiring, leader: "db-1")
+        seen.adoption?.replicas = 0
+        #expect(plan(seen).waitingFor == "Pod etcd-0 to be deleted")
+        seen.adoption?.pods = []
+        #expect(plan(seen).steps.map(\.kind) == [Step.markForRemovalKind])
+    }
+
+    @Test func `a cancellation is too late once members retire`() {
+        for stage in [Adoption.Stage.joining, .switching] {
+            #expect(
+                plan(observation(stage, action: .cancel)).steps == [.setAdoptionStage(.canceling)]
+            )
+        }
+        let late = plan(observation(.retiring, action: .cancel))
+        #expect(late.steps.isEmpty && late.notes.contains { $0.reason == .adoptionHeld })
+    }
+
+    @Test func `removing the field holds the adoption`() {
+        var seen = observation(.switching)
+        seen.spec.adopt = nil
+        seen.spec.adoption = ClusterSpec.Adoption()
+        #expect(
+            plan(seen).steps.isEmpty && plan(seen).notes.contains { $0.reason == .adoptionHeld }
+        )
+    }
+
+    @Test func `a cancellation before the record exists creates nothing`() {
+        var seen = observation(.joining, action: .cancel)
+        seen.record = .absent
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .adoptionCanceled)
+    }
+}
+
+extension Step {
+    fileprivate static let markForRemovalKind = Step.markForRemoval(
+        member: "",
+        Departure(.scaledDown, "", at: Timestamp(seconds: 0))
+    ).kind
+}
