@@ -33,7 +33,8 @@ let programs: [Target] = [
     .executableTarget(
         name: "etcd-operator",
         dependencies: [
-            "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs", "BuildCommit",
+            "AdoptionPlan", "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs",
+            "BuildCommit",
             "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "EtcdAdmin",
             "EtcdClient", "KubernetesAPI", "KubernetesRuntime", "Machine", "MachineOperator",
             "MachinePorts", "OperatorMetrics", "Planning", "StateFiles", "StatusPage",
@@ -182,6 +183,13 @@ let kubernetes: [Target] = [
         dependencies: [
             "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "HTTPClient",
             "PlainText", "Planning", "StateFiles",
+        ]
+    ),
+    .target(
+        name: "AdoptionPlan",
+        dependencies: [
+            "ClusterAPI", "Controller", "KubernetesAPI", "KubernetesRuntime", "PKI", "Planning",
+            "YAML",
         ]
     ),
     .target(name: "AgentServer", dependencies: ["TLS", nioCore, nioPosix, nioHTTP1]),
@@ -355,7 +363,8 @@ let tests: [Target] = [
     .testTarget(
         name: "KubernetesTests",
         dependencies: [
-            "Agent", "AgentProtocol", "AgentServer", "ClusterAPI", "Controller", "Credentials",
+            "AdoptionPlan", "Agent", "AgentProtocol", "AgentServer", "ClusterAPI", "Controller",
+            "Credentials",
             "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient", "KubernetesAPI",
             "KubernetesRuntime", "Machine", "OperatorMetrics", "PKI", "Planning", "StateFiles",
             "StorageDoubles", "SystemClock", "TLS", "TestKit", nioCore, nioPosix, nioHTTP1,

@@ -6,7 +6,7 @@ import Controller
 struct Plugin: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kubectl etcd-operator",
-        abstract: "Use, inspect, repair, back up and restore etcd clusters on Kubernetes.",
+        abstract: "Use, inspect, repair, back up, restore and adopt etcd clusters on Kubernetes.",
         discussion: """
             Runs kubectl, with your kubeconfig and permissions. Shows the status that the operator \
             last wrote.
@@ -22,7 +22,8 @@ struct Plugin: ParsableCommand {
         subcommands: [
             PluginPlan.self, PluginDescribe.self, PluginJournal.self, PluginLogs.self,
             PluginExec.self, PluginCredentials.self, PluginRollout.self, PluginReplace.self,
-            PluginMoveLeader.self, PluginBackup.self, PluginRestore.self, PluginReport.self,
+            PluginMoveLeader.self, PluginBackup.self, PluginRestore.self, PluginAdopt.self,
+            PluginReport.self,
         ]
     )
 

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Glibc
 import KubernetesAPI
+import Planning
 
 /// Local ports that `kubectl port-forward` connects to members' client ports.
 final class PortForwards {
@@ -19,12 +20,16 @@ final class PortForwards {
 
     var processIDs: [pid_t] { children.map(\.pid) }
 
+    convenience init(to members: [MemberStatus], _ kubectl: Kubectl) throws {
+        try self.init(toPods: members.map { ($0.name, $0.clientURL) }, kubectl)
+    }
+
     /// Skips the members that cannot be reached, unless that leaves none.
-    init(to members: [MemberStatus], _ kubectl: Kubectl) throws {
+    init(toPods members: [(name: String, clientURL: String)], _ kubectl: Kubectl) throws {
         for member in members {
             let command = [
                 "port-forward", "--address=127.0.0.1", "--pod-running-timeout=5s",
-                "pod/\(member.name)", ":2379",
+                "pod/\(member.name)", ":\(MemberURL(member.clientURL)?.port ?? 2379)",
             ]
             children.append(try kubectl.start(command, pipes: [.output, .errors]))
         }

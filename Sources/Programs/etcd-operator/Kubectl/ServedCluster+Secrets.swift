@@ -23,9 +23,11 @@ extension ServedCluster {
     /// The same, with the operator's certificate where none is issued for applications.
     func identityFiles(_ spec: ClusterSpec) throws -> [String: String] {
         var files = try clientFiles()
-        if files["tls.crt"] == nil, let provided = spec.tls.provided.operator.secretName {
+        let source = spec.tls.provided.operator
+        if files["tls.crt"] == nil, let provided = source.secretName {
             let pair = try secret(provided)
-            (files["tls.crt"], files["tls.key"]) = (pair["tls.crt"], pair["tls.key"])
+            files["tls.crt"] = pair[source.keys.certificate]
+            files["tls.key"] = pair[source.keys.privateKey]
         }
         return files
     }
@@ -57,7 +59,14 @@ extension ServedCluster {
 
     /// Empty if it does not exist.
     private func secret(_ name: String) throws -> [String: String] {
-        try kubectl.get("secrets", name)["data"].stringFields.compactMapValues { encoded in
+        try kubectl.secret(name)
+    }
+}
+
+extension Kubectl {
+    /// The values by key; empty if the Secret does not exist.
+    func secret(_ name: String) throws -> [String: String] {
+        try get("secrets", name)["data"].stringFields.compactMapValues { encoded in
             Data(base64Encoded: encoded).map { String(decoding: $0, as: UTF8.self) }
         }
     }

@@ -1,0 +1,266 @@
+package import ClusterAPI
+import Controller
+package import KubernetesAPI
+import KubernetesRuntime
+import Planning
+
+/// The objects that adopt a StatefulSet, and what a user should know before applying them.
+package struct AdoptionPlan: Sendable {
+    package let cluster: EtcdCluster
+    /// Certificates that were issued for the new members.
+    package let secrets: [Object]
+    package let found: [String]
+    /// Settings that the cluster will not have.
+    package let omitted: [String]
+    package let steps: [String]
+    /// What clients will notice.
+    package let effects: [String]
+    package let warnings: [String]
+
+    /// Throws if the adoption cannot work.
+    package static func make(
+        for source: SourceCluster,
+        _ report: SourceCluster.Report,
+        at now: Timestamp
+    ) async throws -> AdoptionPlan {
+        var builder = PlanBuilder(source, report)
+        return try await builder.build(at: now)
+    }
+
+    /// Everything to apply, the EtcdCluster last.
+    ///
+    /// - Parameter account: The operator's, which may then scale this one StatefulSet.
+    package func manifests(for account: (namespace: String, name: String)) -> [FieldTree] {
+        let group = "rbac.authorization.k8s.io"
+        let name = Object.string("\(cluster.name.name)-adoption")
+        let rule: Object = [
+            "apiGroups": ["apps"], "resources": ["statefulsets"], "verbs": ["get", "patch"],
+            "resourceNames": [.string(cluster.spec.adoption.statefulSet ?? "")],
+        ]
+        let role: Object = [
+            "apiVersion": "\(group)/v1", "kind": "Role", "metadata": ["name": name],
+            "rules": [rule],
+        ]
+        let subject: Object = [
+            "kind": "ServiceAccount", "name": .string(account.name),
+            "namespace": .string(account.namespace),
+        ]
+        let binding: Object = [
+            "apiVersion": "\(group)/v1", "kind": "RoleBinding", "metadata": ["name": name],
+            "roleRef": ["apiGroup": .string(group), "kind": "Role", "name": name],
+            "subjects": [subject],
+        ]
+        let others = ([role, binding] + secrets).map { object in
+            var labeled = object
+            labeled["metadata", "namespace"] = .string(cluster.name.namespace)
+            labeled["metadata", "labels", "etcd-operator.dev/cluster"] = .string(cluster.name.name)
+            return labeled.tree
+        }
+        return others + [cluster.brief]
+    }
+}
+
+private struct PlanBuilder {
+    private let source: SourceCluster
+    private let report: SourceCluster.Report
+    private let name: ClusterName
+    private var draft: SpecDraft
+    private var warnings: [String] = []
+
+    init(_ source: SourceCluster, _ report: SourceCluster.Report) {
+        self.source = source
+        self.report = report
+        let statefulSet = source.statefulSet
+        name = ClusterName(
+            namespace: statefulSet.namespace,
+            name: source.options.name ?? statefulSet.name
+        )
+        let replicas = source.options.replicas ?? statefulSet.replicas
+        draft = SpecDraft(statefulSet, source.etcd, replicas: replicas)
+    }
+
+    private var statefulSet: Object { source.statefulSet }
+
+    mutating func build(at now: Timestamp) async throws -> AdoptionPlan {
+        // The checks of the objects come first, and need only a rough spec.
+        var adoption = try await check(try decoded().cluster)
+        let endpoint = try endpoint(of: adoption)
+        adoption.clientPort = endpoint.port
+        let services = try await source.namespace.list(.services).filter(adoption.serves)
+        let namesake = services.first { $0.name == name.name }?["spec", "ports"].items
+        if let port = namesake?.first(where: adoption.isClientPort)?["port"], port != 2379 {
+            draft.spec["service", "port"] = port
+        }
+        draft.spec["adopt"] = [
+            "statefulSet": .string(statefulSet.name),
+            "endpoint": "\(endpoint.scheme)://\(endpoint.host):\(endpoint.port)",
+            "action": .string(source.options.action.rawValue),
+        ]
+        chooseEngine()
+        let secrets = try await translateSecurity(endpoint, at: now)
+        let (cluster, advice) = try decoded()
+        _ = try await check(cluster)
+        try checkVersions(for: cluster.spec)
+        try await warnOfNeighbors(adoption)
+        return AdoptionPlan(
+            cluster: cluster,
+            secrets: secrets,
+            found: found(services, endpoint),
+            omitted: draft.omitted,
+            steps: steps(cluster.spec, services, secrets),
+            effects: effects(cluster.spec, adoption),
+            warnings: warnings + advice
+        )
+    }
+
+    // MARK: - The spec
+
+    private func decoded() throws -> (cluster: EtcdCluster, warnings: [String]) {
+        let metadata: Object = ["name": .string(name.name), "namespace": .string(name.namespace)]
+        let object: Object = ["metadata": metadata, "spec": draft.spec]
+        let result = EtcdCluster.decode(served: object.tree)
+        guard let cluster = result.resource else {
+            let problems = result.errors.map { "\($0.path): \($0.message)" }
+            throw refusal(problems.joined(separator: "; "), remedy: "")
+        }
+        return (cluster, result.warnings.map { "\($0.path): \($0.message)" })
+    }
+
+    private func check(_ cluster: EtcdCluster) async throws -> Adoption {
+        try await AdoptionCheck(for: cluster, api: source.namespace.api).adoption(of: statefulSet)
+    }
+
+    /// The client URL of the first Pod.
+    private func endpoint(of adoption: Adoption) throws -> MemberURL {
+        let list: MemberList
+        do throws(Adoption.Mismatch) {
+            let local = source.clientURL(host: "localhost")
+            list = try adoption.match(report.list, toPods: statefulSet.replicas, endpoint: local)
+        } catch {
+            throw refusal(error.description, remedy: "")
+        }
+        let urls = list.entries.compactMap { $0.isLearner ? nil : $0.clientURLs.first }
+        guard urls.count == list.entries.count, let url = MemberURL(urls[0]) else {
+            throw refusal("a member is joining", remedy: "start and promote it, or remove it")
+        }
+        return url
+    }
+
+    private mutating func chooseEngine() {
+        let line = (report.versions.min() ?? .oldestEmbedded).line
+        if let image = source.options.etcdImage {
+            let version = Object.string(source.options.etcdVersion ?? line)
+            draft.spec["engine"] = [
+                "type": "etcd", "etcd": ["image": .string(image), "version": version],
+            ]
+        } else {
+            let known = EtcdVersion.embedded.contains { $0.line == line }
+            // Otherwise the check of the versions says what is wrong.
+            if known { draft.spec["engine", "embedded", "compatibility"] = .string(line) }
+        }
+    }
+
+    private func checkVersions(for spec: ClusterSpec) throws {
+        var version = spec.embeddedVersion
+        if case .etcd(let stated?, _, _) = spec.engine {
+            version = EtcdVersion(stated) ?? EtcdVersion("\(stated).0")
+        }
+        let transition = Transition(
+            from: spec,
+            to: spec,
+            running: report.versions,
+            program: version.map { .version($0) }
+        )
+        guard let problem = EtcdCluster.schema.problems(of: transition).first else { return }
+        throw refusal(problem.message, remedy: spec.isEmbedded ? "or pass --etcd-image" : "")
+    }
+
+    /// Returns the Secrets to create.
+    private mutating func translateSecurity(
+        _ endpoint: MemberURL,
+        at now: Timestamp
+    ) async throws -> [Object] {
+        try await draft.translateTokens()
+        if report.requiresLogin, let entry = source.passwordEntry {
+            draft.spec["auth", "enabled"] = true
+            draft.spec["auth", "rootPassword", "secretKeyRef"] = [
+                "name": .string(entry.name), "key": .string(entry.key),
+            ]
+        }
+        let domain = endpoint.host.firstRange(of: ".svc.").map { endpoint.host[$0.upperBound...] }
+        if let domain, domain != "cluster.local" { draft.spec["clusterDomain"] = "\(domain)" }
+        guard let certificates = source.certificates else { return [] }
+        let (tls, secrets) = try await certificates.translate(
+            for: name,
+            domain: String(domain ?? "cluster.local"),
+            at: now.seconds
+        )
+        draft.spec["tls"] = tls
+        if endpoint.scheme == "http" || source.listeners.contains(where: { $0.scheme == "http" }) {
+            draft.spec["tls", "client", "allowPlaintext"] = true
+        }
+        return secrets
+    }
+
+    // MARK: - What the user reads
+
+    private mutating func warnOfNeighbors(_ adoption: Adoption) async throws {
+        let keys = Array(statefulSet.labels.keys) + statefulSet.annotations.keys
+        if keys.contains(where: { $0.contains("argocd.argoproj.io/") || $0.contains("fluxcd.io/") })
+            || !statefulSet["metadata", "ownerReferences"].items.isEmpty
+        {
+            warnings.append(
+                "suspend the controller that manages the StatefulSet"
+            )
+        } else if statefulSet.labels["app.kubernetes.io/managed-by"] == "Helm" {
+            warnings.append("do not run `helm upgrade` or `helm uninstall` during the adoption")
+        }
+        for policy in try await source.namespace.list(.networkPolicies) {
+            let selector = policy["spec", "podSelector", "matchLabels"].stringFields
+            guard selector.allSatisfy({ adoption.podLabels[$0.key] == $0.value }) else { continue }
+            warnings.append(
+                "NetworkPolicy \(policy.name) is not carried over; it must let the operator "
+                    + "and the new members reach the original ones"
+            )
+        }
+    }
+
+    private func found(_ services: [Object], _ endpoint: MemberURL) -> [String] {
+        let versions = Set(report.versions).sorted().map(\.description).joined(separator: ", ")
+        let login = source.passwordEntry.map { "root's password is in \($0)" }
+        return [
+            "StatefulSet \(statefulSet.name): \(members(statefulSet.replicas)) of etcd "
+                + "\(versions), database size \(Quantity(bytes: report.dbSize).rounded)",
+            "clients connect \(endpoint.scheme == "https" ? "with" : "without") TLS",
+            (report.requiresLogin ? login : nil) ?? "the operator needs no password",
+            "Services: \(services.map(\.name).joined(separator: ", "))",
+        ]
+    }
+
+    private func steps(_ spec: ClusterSpec, _ services: [Object], _ secrets: [Object]) -> [String] {
+        var steps = secrets.map { "issue a certificate from the same CA into Secret \($0.name)" }
+        let engine = spec.isEmbedded ? "the embedded engine" : "upstream etcd"
+        steps += [
+            "create EtcdCluster \(name.name), and let the operator scale the StatefulSet",
+            "add \(members(max(spec.replicas, 2))) of \(engine), each with a new Pod and PVC",
+            "point the Services and the Pods' DNS names at them; until here, --cancel undoes all",
+            "scale the StatefulSet to 0, one member at a time; its PVCs stay",
+        ]
+        return steps + (spec.replicas == 1 ? ["remove the second new member"] : [])
+    }
+
+    private func effects(_ spec: ClusterSpec, _ adoption: Adoption) -> [String] {
+        var effects = [
+            "addresses, credentials, leases and revisions stay the same",
+            "connections to an original member close when it leaves; watches resume",
+            "the leader changes once, which can fail the requests in flight",
+            "the Pods' IP addresses, and ports other than \(adoption.clientPort), stop working",
+        ]
+        if spec.auth.enabled == true {
+            effects.append("clients log in again when the operator adds its user at the end")
+        }
+        return effects
+    }
+
+    private func members(_ count: Int) -> String { "\(count) member\(count == 1 ? "" : "s")" }
+}
