@@ -98,7 +98,13 @@ package final class KubernetesSimulation {
             if now - blockedSince >= Self.blockedPeriod { return world.stage.count(.endedBlocked) }
             guard now - quietSince >= Self.settledPeriod else { continue }
             let replicas: [Replica] = world.processes.compactMap { $0.replica }
-            guard let found = differenceFromSpec(replicas, status) else {
+            let isCanceled = user.action == .cancel && status.adoption?.stage == .canceled
+            let found =
+                isCanceled ? differenceFromOriginal(replicas) : differenceFromSpec(replicas, status)
+            guard let found else {
+                if let statefulSet = world.statefulSet {
+                    world.checker.checkEnd(ofAdoption: statefulSet, isCanceled: isCanceled)
+                }
                 return world.checker.checkEnd(replicas, status)
             }
             difference = found
@@ -145,6 +151,16 @@ package final class KubernetesSimulation {
             }
         }
         return nil
+    }
+
+    /// Nil if the StatefulSet's members are the only ones.
+    private func differenceFromOriginal(_ replicas: [Replica]) -> String? {
+        let names = world.statefulSet?.podNames ?? []
+        guard world.store.all(.pods).map(\.name) == names else { return "a new Pod is left over" }
+        guard let leader = replicas.first.flatMap(world.leader(ofServingVoter:)),
+            leader.roster.members.map(\.name).sorted() == names
+        else { return "the member list is not the original one" }
+        return replicas.allSatisfy { $0.applied == leader.applied } ? nil : "a member is behind"
     }
 
     /// The status says that the operator cannot go on, for a reason that holds.

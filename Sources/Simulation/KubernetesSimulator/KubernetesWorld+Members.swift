@@ -33,7 +33,7 @@ extension KubernetesWorld: MemberWorld {
             data: container.volume.data,
             arguments,
             since: stage.now,
-            parent: 1,
+            parent: container.isOriginal ? -1 : 1,
             isHidden: false
         )
         processes.append(process)

@@ -22,6 +22,9 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     let store = ObjectStore()
     lazy var checker = KubernetesChecker(self)
 
+    /// What the EtcdCluster adopts; nil if it starts empty.
+    private(set) var statefulSet: SimulatedStatefulSet?
+
     var nodes: [SimulatedNode] = []
     /// Every volume that was ever provisioned, oldest first.
     var volumes: [SimulatedVolume] = []
@@ -54,7 +57,10 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
             objectChanged(resource, name, object)
         }
         // Enough for the largest cluster, a recovery's seed and a cordoned node.
-        for _ in 0..<(max(options.replicas, 5) + 3) { addNode() }
+        for _ in 0..<(max(options.replicas, 5) + 3 + options.originals) { addNode() }
+        if options.originals > 0 {
+            statefulSet = SimulatedStatefulSet(self, size: options.originals)
+        }
     }
 
     // MARK: - Time
@@ -107,6 +113,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
         repeatEvery(500_000) { [unowned self] in tickMembers() }
         repeatEvery(1_000_000) { [unowned self] in
             runKubelets()
+            statefulSet?.reconcile()
             runControlPlane()
             electOperator()
         }

@@ -16,6 +16,10 @@ package struct KubernetesOptions: Sendable, CustomStringConvertible {
     package var hasLocalVolumes = true
     /// Faults may destroy the data of the last voter that has any.
     package var mayLoseAllData = false
+    /// The size of a StatefulSet that the cluster adopts; 0 for none.
+    package var originals = 0
+    /// Its Pods have a preStop hook that removes their member.
+    package var removesMemberOnStop = false
     package var bug: KubernetesBug?
 
     package var description: String {
@@ -29,6 +33,8 @@ package struct KubernetesOptions: Sendable, CustomStringConvertible {
             hasLocalVolumes ? "local volumes" : "network volumes",
         ]
         if mayLoseAllData { parts.append("all data may be destroyed") }
+        if originals > 0 { parts.append("adopts \(originals) members") }
+        if removesMemberOnStop { parts.append("their preStop hook removes them") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -88,11 +94,17 @@ extension Options {
             faults[.forceDeletion] = 20_000
             faults[.nodePartition] = 60_000
         }
+        guard generator.chance(0.25) else { return }
+        kubernetes.originals = generator.pick([1, 3])
+        kubernetes.removesMemberOnStop = generator.chance(0.5)
+        if generator.chance(0.4) { faults[.edit] = 60_000 }
     }
 
     /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.
     mutating func inject(_ bug: KubernetesBug) {
         kubernetes.bug = bug
+        kubernetes.originals = 0
+        kubernetes.removesMemberOnStop = false
         faults = FaultRates()
         for fault in bug.faults { faults[fault] = 20_000 }
     }

@@ -31,6 +31,7 @@ extension KubernetesChecker {
     }
 
     func operatorRemoves(_ member: Roster.Member, from roster: Roster) {
+        checkRemoval(ofOriginal: member)
         guard !member.isLearner, disrupted[member.id] == nil,
             let container = world.container(of: member.name), servingVoter(in: container) != nil
         else { return }

@@ -12,7 +12,10 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let durability = "no acknowledged write is lost"
     static let restores = "a restore can be undone, and reuses no revision"
     static let convergence = "convergence"
-    static let allNames = [oneCluster, neededClaims, quorum, durability, restores, convergence]
+    static let adoption = "an adoption keeps clients' names, and can be undone"
+    static let allNames = [
+        oneCluster, neededClaims, quorum, durability, restores, adoption, convergence,
+    ]
 
     unowned let world: KubernetesWorld
     /// The IDs of the voters that a voluntary disruption has taken out, and how.

@@ -11,6 +11,11 @@ extension FaultInjector {
     /// Most seeds leave one voter its data, because nothing more happens after a total loss.
     func mayDestroy(_ victims: [SimulatedVolume]) -> Bool {
         guard let record = world.record, record.phase == .bootstrapped else { return false }
+        // Until the adoption has ended, only the user could recover.
+        if let adoption = record.adoption {
+            let isOriginal = victims.contains { adoption.members.map(\.name).contains($0.member) }
+            if isOriginal || adoption.stage != .complete { return false }
+        }
         if world.options.mayLoseAllData { return true }
         let names: [String] = victims.map { $0.member }
         return record.voters.contains { (voter: ClusterRecord.Member) -> Bool in

@@ -49,6 +49,9 @@ final class FaultInjector {
             let hours: Int = generator.pick([1, 25])
             world.note(.fault, "the clock jumps forward by \(hours)h")
             world.wallOffset += .seconds(hours * 3_600)
+        case .edit where world.record?.adoption.map { $0.stage != .complete } == true:
+            user.action = generator.pick([.proceed, .hold, .cancel, .cancel])
+            user.applySpec()
         case .edit:
             user.replicas = generator.pick([1, 2, 3, 3, 3, 4, 5])
             user.applySpec()
@@ -121,7 +124,7 @@ final class FaultInjector {
         guard let current = world.record, !world.recordHistory.isEmpty else { return false }
         let object = generator.pick(world.recordHistory)
         guard !object.isMarkedRolledBack, let old = object.clusterRecord,
-            old.phase == .bootstrapped, old != current
+            old.phase == .bootstrapped, old != current, !old.isAdopting
         else { return false }
         let names = old.members.map { $0.name }.joined(separator: ", ")
         let epoch: String = object["data", "epoch"].stringValue ?? ""

@@ -17,6 +17,7 @@ final class SimulatedUser {
     /// A flag, whose change restarts the members in their Pods.
     var snapshotCount = 10_000
     var podRevision = 0
+    var action = ClusterSpec.Adoption.Action.proceed
     /// The ID in `spec.restore`.
     private(set) var restore: String?
     private var generation: Int64 = 0
@@ -40,6 +41,12 @@ final class SimulatedUser {
         spec["healing", "replaceAfter"] = .string("\(options.replaceAfter)s")
         spec["healing", "learnerTimeout"] = "120s"
         spec["healing", "quorumLoss", "after"] = .string("\(options.quorumLossAfter)s")
+        if options.originals > 0 {
+            spec["adopt", "statefulSet"] = .string(SimulatedStatefulSet.name)
+            spec["adopt", "endpoint"] = .string(SimulatedStatefulSet.endpoint)
+            spec["adopt", "action"] = .string(action.rawValue)
+            world.note(.fault, "the user's action is \(action.rawValue)")
+        }
         if let restore {
             spec["restore", "id"] = .string(restore)
             spec["restore", "from", "url"] = .string("https://backups.example/\(restore).db")
@@ -57,7 +64,9 @@ final class SimulatedUser {
 
     /// The snapshot has only a key with the restore's ID, by which the checker knows it.
     func requestRestore() -> Bool {
-        guard world.record?.phase == .bootstrapped else { return false }
+        guard let record = world.record, record.phase == .bootstrapped, !record.isAdopting else {
+            return false
+        }
         let id = "restore-\(world.snapshots.count + 1)"
         world.snapshots[id] = SimulatedSnapshot([.put(key: id, value: "v")])
         world.note(.fault, "the user requests \(id)")
@@ -86,6 +95,10 @@ final class SimulatedUser {
         finishDeletions()
         guard let record = world.record else { return }
         declareLostMembers(of: record)
+        if action == .hold || action == .cancel && record.adoption?.stage == .retiring {
+            action = .proceed
+            applySpec()
+        }
         if record.rollout?.halted != nil {
             snapshotCount += 1
             applySpec()

@@ -37,7 +37,11 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
 
     var podIP: String { "10.0.0.1" }
 
+    /// It belongs to the adopted StatefulSet, and has a script instead of an agent.
+    var isOriginal: Bool { world.statefulSet?.podNames.contains(volume.member) == true }
+
     func startAgent() {
+        if isOriginal { return }
         let root: StateDirectory
         do throws(OperatorError) {
             root = try StateDirectory(volume: SimulatedVolume.mountPath, on: volume.disk)
@@ -74,6 +78,7 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
 
     /// What the agent's daemon does once a second.
     func superviseMember() {
+        if isOriginal { world.statefulSet?.start(in: self) }
         guard memberProcess == nil, let agent else { return }
         world.spawnTask { [self] in
             let hadProcess = memberProcess != nil
@@ -86,10 +91,12 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
         }
     }
 
+    func run(_ arguments: [String]) { memberProcess = world.startProcess(in: self, arguments) }
+
     func recordExit(_ exit: EndedProcess, lastWords: String) {
         memberProcess = nil
         exits.append(exit)
-        if lastWords.isEmpty { return }
+        if lastWords.isEmpty || isOriginal { return }
         do throws(DiskError) {
             try volume.disk.createDirectory(Path.parent(of: logPath))
             try volume.disk.replace(logPath, with: Array("\(lastWords)\n".utf8))

@@ -102,6 +102,7 @@ extension KubernetesWorld {
     private func shutDown(_ pod: Object, _ running: Container?) {
         if let running, !running.isTerminating {
             running.isTerminating = true
+            if running.isOriginal { statefulSet?.stop(in: running) }
             do throws(OperatorError) {
                 try running.agent?.shutDown()
             } catch {

@@ -64,6 +64,11 @@ struct APIPort: APIServer {
             throw error
         }
         trace(request)
+        if request.resource == .statefulSets, before?["spec"] != response["spec"],
+            let statefulSet = world.statefulSet
+        {
+            world.checker.operatorScaled(statefulSet)
+        }
         if request.verb == .delete, let before, !before.isTerminating {
             if request.resource == .claims { world.checker.operatorDeleted(claim: before) }
             if request.resource == .pods { world.checker.operatorDeleted(pod: before) }

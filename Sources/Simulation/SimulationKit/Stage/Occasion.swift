@@ -133,6 +133,10 @@ package enum Occasion: String, CaseIterable, Sendable {
     case nodeOutOfService
     /// Stopped members gave up their Pods for a seed.
     case roomMade
+    case adoptionCompleted
+    case adoptionCanceled
+    /// A Pod of an adopted StatefulSet added its member again.
+    case originalRejoined
     /// The run ended with a cluster that cannot be healed, and a status that says why.
     case endedBlocked
 
