@@ -1,28 +1,41 @@
 import Foundation
 import TestKit
 
-extension ScenarioCluster {
-    /// Runs `kubectl etcd-operator` in the cluster's namespace, and returns its output. Throws
-    /// unless it succeeds and prints `text`.
+extension ScenarioNamespace {
+    /// Calls `body` with a temporary directory, and an assignment of PATH that finds the plugin.
     @discardableResult
-    func plugin(_ command: String, prints text: String = "") async throws -> String {
+    static func withPlugin(
+        _ body: (_ directory: String, _ path: String) async throws -> String
+    ) async throws -> String {
         let directory = try TemporaryDirectory("etcd-operator-plugin")
         defer { directory.remove() }
         try FileManager.default.createSymbolicLink(
             atPath: "\(directory.path)/kubectl-etcd_operator",
             withDestinationPath: "\(builtPrograms())/etcd-operator"
         )
+        return try await body(directory.path, "PATH=\(directory.path):\(environment("PATH") ?? "")")
+    }
+
+    /// Runs `kubectl etcd-operator` in the namespace, and returns its output. Throws unless it
+    /// succeeds and prints `text`.
+    @discardableResult
+    func plugin(_ command: String, prints text: String = "") async throws -> String {
         var words = command.components(separatedBy: " ")
-        words.insert("--namespace=\(namespace.name)", at: words.firstIndex(of: "--") ?? words.count)
-        let path = "PATH=\(directory.path):\(environment("PATH") ?? "")"
-        let output = try await ScenarioNamespace.run(
-            "env",
-            [path, "kubectl", "etcd-operator"] + words
-        )
+        words.insert("--namespace=\(name)", at: words.firstIndex(of: "--") ?? words.count)
+        let output = try await Self.withPlugin { _, path in
+            try await Self.run("env", [path, "kubectl", "etcd-operator"] + words)
+        }
         guard text.isEmpty || output.contains(text) else {
             throw ScenarioFailure("`\(command)` did not print \"\(text)\": \(output)")
         }
         return output
+    }
+}
+
+extension ScenarioCluster {
+    @discardableResult
+    func plugin(_ command: String, prints text: String = "") async throws -> String {
+        try await namespace.plugin(command, prints: text)
     }
 
     /// Calls the verbs that change nothing, on a Ready cluster.

@@ -54,7 +54,7 @@ struct ScenarioCluster: Sendable {
             try await body(cluster)
             report("scenario passed: \(name), \(writer.count) writes kept", since: start)
         } catch {
-            await cluster.printDiagnostics()
+            await namespace.printDiagnostics(ofPods: selector)
             Issue.record(error)
         }
         writing.cancel()
@@ -164,31 +164,13 @@ struct ScenarioCluster: Sendable {
         try await pollKubernetes("all member Pods are gone") { try await pods().isEmpty }
     }
 
-    private func printDiagnostics() async {
-        let commands: [[String]] = [
-            ["get", "etcdclusters", "-o", "jsonpath-as-json={.items[*].status}"],
-            ["get", "pods,pvc,pdb", "-o", "wide"],
-            ["get", "events", "--sort-by=.lastTimestamp"],
-            ["logs", "-l", Self.selector, "--prefix", "--tail=30", "--ignore-errors"],
-        ]
-        for command in commands {
-            Self.log("== kubectl \(command.joined(separator: " "))")
-            let arguments = ["--namespace=\(namespace.name)", "--request-timeout=10s"] + command
-            do {
-                Self.log(try await ScenarioNamespace.run("kubectl", arguments))
-            } catch {
-                Self.log("\(error)")
-            }
-        }
-    }
-
-    private static func report(_ what: String, since start: ContinuousClock.Instant) {
+    static func report(_ what: String, since start: ContinuousClock.Instant) {
         let tenths = Int((ContinuousClock.now - start) / Duration.milliseconds(100))
         log("kubernetes: \(what): \(tenths / 10).\(tenths % 10) s")
     }
 
     /// Unbuffered, so that a run that is killed still shows how far it got.
-    private static func log(_ line: String) {
+    static func log(_ line: String) {
         FileHandle.standardError.write(Data("\(line)\n".utf8))
     }
 }

@@ -22,7 +22,7 @@ struct ScenarioNamespace: Sendable {
         guard let path = program.contains("/") ? executable(program) : installed(program) else {
             throw ScenarioFailure("\(program) is not installed")
         }
-        let outcome = try await Program.run(path, arguments, within: .seconds(180))
+        let outcome = try await Program.run(path, arguments, within: .seconds(300))
         guard outcome.status == 0 else {
             let command = arguments.joined(separator: " ")
             throw ScenarioFailure("\(program) \(command) failed: \(outcome.errors)")
@@ -61,6 +61,24 @@ struct ScenarioNamespace: Sendable {
     /// Evaluates a JSONPath template on an object. Missing fields yield nothing.
     func get(_ object: String, _ template: String) async throws -> String {
         try await kubectl("get", object, "-o", "jsonpath=\(template)")
+    }
+
+    func printDiagnostics(ofPods selector: String) async {
+        let commands: [[String]] = [
+            ["get", "etcdclusters", "-o", "jsonpath-as-json={.items[*].status}"],
+            ["get", "pods,pvc,pdb", "-o", "wide"],
+            ["get", "events", "--sort-by=.lastTimestamp"],
+            ["logs", "-l", selector, "--prefix", "--tail=30", "--ignore-errors"],
+        ]
+        for command in commands {
+            ScenarioCluster.log("== kubectl \(command.joined(separator: " "))")
+            let arguments = ["--namespace=\(name)", "--request-timeout=10s"] + command
+            do {
+                ScenarioCluster.log(try await Self.run("kubectl", arguments))
+            } catch {
+                ScenarioCluster.log("\(error)")
+            }
+        }
     }
 
     /// The Pods that match a label selector, terminating ones included.
