@@ -6,7 +6,6 @@ enum Contender: String, Sendable, CustomTestStringConvertible {
     case v3_5 = "3.5.1"
     case v3_4 = "3.4.23"
     /// The newest of each minor version, from the directory that `ETCD_RELEASES` names.
-    case etcd35 = "3.5"
     case etcd36 = "3.6"
     case etcd37 = "3.7"
     /// etcd-member, announcing 3.5 and so on.
@@ -25,14 +24,14 @@ enum Contender: String, Sendable, CustomTestStringConvertible {
     var isOurs: Bool { [.ours, .ours36, .ours37].contains(self) }
 
     /// No package has these, so no test run can require them.
-    var isOptional: Bool { [.etcd35, .etcd36, .etcd37].contains(self) }
+    var isOptional: Bool { [.etcd36, .etcd37].contains(self) }
 
     /// The releases after 3.5 whose recorded changes apply to it, the oldest first.
     var newerReleases: [Contender] {
         switch self {
         case .etcd36, .ours36: [.etcd36]
         case .etcd37, .ours37: [.etcd36, .etcd37]
-        case .v3_5, .v3_4, .etcd35, .ours: []
+        case .v3_5, .v3_4, .ours: []
         }
     }
 
@@ -48,7 +47,7 @@ enum Contender: String, Sendable, CustomTestStringConvertible {
         case .ours, .ours36, .ours37: executable("\(builtPrograms())/etcd-member")
         case .v3_5: EtcdRelease.v3_5.program("etcd")
         case .v3_4: EtcdRelease.v3_4.program("etcd")
-        case .etcd35, .etcd36, .etcd37:
+        case .etcd36, .etcd37:
             environment("ETCD_RELEASES").flatMap { executable("\($0)/\(rawValue)/etcd") }
         }
     }
