@@ -106,7 +106,10 @@ struct PluginAdopt: AsyncParsableCommand {
             )
         } else {
             let made = try await makePlan(for: source)
-            if plan { return Terminal.standardOutput.write(Self.text(of: made)) }
+            if plan {
+                Terminal.standardOutput.write(Self.text(of: made))
+                return
+            }
             let manifests = made.manifests(for: try operatorAccount())
             if dryRun { return show(manifests, of: made) }
             Terminal.standardOutput.write(Self.text(of: made) + "\n")
