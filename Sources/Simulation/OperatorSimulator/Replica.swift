@@ -135,10 +135,10 @@ package final class Replica {
         }
     }
 
-    var lastIndex: Int { log.count }
+    package var lastIndex: Int { log.count }
     var lastTerm: Term { log.last?.term ?? .zero }
     var term: Term { state.term }
-    var commit: Int { Int(state.commit.rawValue) }
+    package var commit: Int { Int(state.commit.rawValue) }
     package var roster: Roster { story.roster }
     package var isLeader: Bool { leader == id }
     package var isLearner: Bool { roster.member(id)?.isLearner ?? true }

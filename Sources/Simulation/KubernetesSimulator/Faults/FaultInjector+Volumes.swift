@@ -1,3 +1,4 @@
+import ClusterAPI
 import DiskIO
 import KubernetesAPI
 import OperatorSimulator

@@ -1,3 +1,4 @@
+import ClusterAPI
 import KubernetesAPI
 import OperatorSimulator
 import Planning

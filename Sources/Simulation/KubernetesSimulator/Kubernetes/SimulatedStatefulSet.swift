@@ -1,7 +1,9 @@
+import ClusterAPI
 import DiskIO
 import KubernetesAPI
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 import StorageDoubles
 
@@ -80,11 +82,8 @@ final class SimulatedStatefulSet {
         let (name, volume) = (container.volume.member, container.volume)
         let url = Self.peerURL(of: name)
         var peers = podNames.map { "\($0)=\(Self.peerURL(of: $0))" }
-        var state = "existing"
-        if !founders.contains(name) {
-            state = "new"
-            if volume.readLog() != nil { founders.insert(name) }
-        }
+        if volume.readLog() != nil { founders.insert(name) }
+        let state = founders.contains(name) ? "existing" : "new"
         if founders.contains(name), let leader = leader(for: container) {
             if !leader.roster.members.contains(where: { $0.url == url }) {
                 guard isCalm(leader) else { return }
