@@ -17,6 +17,14 @@ extension ClusterView {
         if adoptionAction == .proceed || adoptionAction == .hold && spec.adopt != nil {
             return [enter(.joining, because: "spec.adopt.action is no longer Cancel")]
         }
+        // A deposed operator's request to add a learner may arrive after the cancellation.
+        let domain = ".\(record.cluster.name)-peers."
+        let late = list?.entries.first { entry in
+            entry.isLearner && entry.name.isEmpty && entry.peerURLs.contains { $0.contains(domain) }
+        }
+        if let late, voters.hasQuorum {
+            return [.act(.remove(id: late.id), because: "the adoption was canceled")]
+        }
         let why = "the adoption was canceled, and the cluster runs on its original members"
         findings.note(.unmet, .adoptionCanceled, why)
         return [.refuse(.adoptionCanceled, because: why)]
