@@ -135,6 +135,7 @@ import Testing
         status.warnings = ["w"]
         status.tls = TLSStatus(mode: .auto, expiresAt: noon, rotation: "r")
         status.auth = AuthStatus(enabled: true, managed: true)
+        status.adoption = AdoptionStatus(statefulSet: "etcd", stage: .complete, nextSteps: ["n"])
         status.selector = "a=b"
         status.serviceURL = "http://a.b.svc:2379"
         status.dbSizeText = "1.0 KiB"

@@ -33,7 +33,7 @@ import Testing
             let all = objects[request.resource] ?? []
             if request.verb == .list { return ["items": .list(all)] }
             guard let found = all.first(where: { $0.name == request.name }) else {
-                throw APIError(status: 404, message: "not found")
+                throw APIError(status: 404, reason: "NotFound", message: "not found")
             }
             return found
         }

@@ -47,8 +47,10 @@ extension LifecycleTests {
             guard file != "Objects/ObjectApplier.swift" else { continue }
             #expect(!text.contains(/(create|delete)\(\s*\.(pods|claims)/), "\(file)")
         }
-        // DataDeletion deletes a cluster's Secrets and record, and SharedObjects its NetworkPolicy.
-        let others = ["DataDeletion.swift", "Objects/SharedObjects.swift"]
+        // These delete an EndpointSlice, a cluster's Secrets and record, and its NetworkPolicy.
+        let others = [
+            "Adoption/ClientRoutes.swift", "DataDeletion.swift", "Objects/SharedObjects.swift",
+        ]
         #expect(deleting.filter { !others.contains($0) } == ["Objects/ObjectApplier.swift"])
     }
 

@@ -47,6 +47,8 @@ spec:
             - --quota-backend-bytes=8589934592
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            # etcd would send its peer traffic to a proxy that a webhook injects.
+            - {name: NO_PROXY, value: "*"}
           envFrom:
             - configMapRef: {name: etcd-join}
           ports:

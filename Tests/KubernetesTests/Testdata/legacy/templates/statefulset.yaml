@@ -48,6 +48,7 @@ spec:
             {{- end }}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NO_PROXY, value: "*"}
           {{- if eq $shape "bitnami" }}
             - {name: ETCD_NAME, value: $(POD_NAME)}
             - {name: ETCD_DATA_DIR, value: /data/etcd}
