@@ -88,7 +88,7 @@ enum ContentCommands {
     }
 
     /// What is cut off would pass for all that there is.
-    private static func print(_ bytes: [UInt8]) throws(Fatal) {
+    static func print(_ bytes: [UInt8]) throws(Fatal) {
         guard StandardStream.output.write(bytes) else {
             throw Fatal(
                 .diskFailure,
@@ -106,7 +106,7 @@ enum ContentCommands {
 
         func text(_ format: OutputFormat) -> String {
             let sign = before == nil ? "+" : after == nil ? "-" : "~"
-            guard format == .json else { return "\(sign) \(name)\n" }
+            guard format == .json else { return "\(sign) \(name(of: key))\n" }
             // Keys and values are any bytes, and are written as etcdctl writes them.
             let values = [("key", key), ("before", before?.value), ("after", after?.value)]
                 .compactMap { name, bytes in
@@ -119,18 +119,18 @@ enum ContentCommands {
             let fields = (values + numbers).joined(separator: ",")
             return "{\"change\":\"\(sign)\",\(fields)}\n"
         }
+    }
 
-        /// The key, on one line and without orders to a terminal: what is no text has its bytes
-        /// as `\x0a`.
-        private var name: String {
-            let isText = key.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
-            if isText, let text = String(validating: key, as: UTF8.self) { return text }
-            return key.map { byte in
-                if 0x20..<0x7F ~= byte { return String(UnicodeScalar(byte)) }
-                return (byte < 0x10 ? "\\x0" : "\\x") + String(byte, radix: 16)
-            }
-            .joined()
+    /// The key, on one line and without orders to a terminal: what is no text has its bytes
+    /// as `\x0a`.
+    static func name(of key: Data) -> String {
+        let isText = key.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
+        if isText, let text = String(validating: key, as: UTF8.self) { return text }
+        return key.map { byte in
+            if 0x20..<0x7F ~= byte { return String(UnicodeScalar(byte)) }
+            return (byte < 0x10 ? "\\x0" : "\\x") + String(byte, radix: 16)
         }
+        .joined()
     }
 
     private static func nextDifference(

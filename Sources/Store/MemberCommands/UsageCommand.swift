@@ -1,0 +1,141 @@
+import FoundationEssentials
+import Keyspace
+import Member
+import Server
+import Storage
+
+/// `snapshot usage`: which prefixes fill a database.
+enum UsageCommand {
+    static let usage = Command(
+        name: "snapshot usage",
+        operands: "FILE",
+        operandCount: 1...1,
+        meaning:
+            """
+            List the keys, live bytes, history bytes and recent writes of each prefix in a \
+            snapshot file, the largest first.
+            """,
+        flags: [
+            Flag("prefix", .text, "", "Count only keys with this prefix."),
+            Flag("depth", .unsigned, "2", "How many parts between slashes make a prefix."),
+            Flag("recent", .unsigned, "10000", "How many of the last revisions count as recent."),
+            Command.writeOut,
+        ],
+        examples: ["etcd-member snapshot usage backup.db --prefix /registry/ --depth 3"]
+    ) { call throws(Fatal) in
+        let file = try call.open(call.operand)
+        try PastCommand.refuseDamaged(file)
+        let view = try SnapshotCommands.damaged { () throws(SnapshotError) in
+            try SnapshotView(of: file)
+        }
+        var counter = UsageCounter(
+            prefix: Array(call.flags.value("prefix").utf8),
+            depth: Int(call.flags.value("depth")) ?? .max
+        )
+        var isReadable = true
+        do throws(BackendError) {
+            try view.scan(.key, from: []) { key, value in
+                guard let row = RecordKey(key), let record = Record([UInt8](copying: value)) else {
+                    isReadable = false
+                    return false
+                }
+                counter.add(record, at: row)
+                return true
+            }
+        } catch {
+            throw Fatal(.failure, "\(error)", remedy: "use another snapshot file")
+        }
+        guard isReadable else {
+            throw Fatal(
+                .failure,
+                "a row of the file is damaged",
+                remedy: "use another snapshot file"
+            )
+        }
+        let recent = Int64(call.flags.value("recent")) ?? .max
+        for (prefix, totals) in counter.results(recent: recent) {
+            try ContentCommands.print(Array(totals.line(for: prefix, call.format).utf8))
+        }
+        return .stopped
+    }
+}
+
+/// Adds up the rows of a database, which come in the order of their revisions.
+private struct UsageCounter {
+    struct Totals {
+        var keys: Int64 = 0
+        var liveBytes: Int64 = 0
+        /// Of replaced values, deleted keys and their tombstones.
+        var historyBytes: Int64 = 0
+        var recentWrites: Int64 = 0
+
+        func line(for prefix: [UInt8], _ format: OutputFormat) -> String {
+            let numbers: KeyValuePairs = [
+                "keys": keys, "liveBytes": liveBytes, "historyBytes": historyBytes,
+                "recentWrites": recentWrites,
+            ]
+            guard format == .json else {
+                let name = ContentCommands.name(of: Data(prefix))
+                return ([name] + numbers.map { "\($0.value)" }).joined(separator: ", ") + "\n"
+            }
+            let fields = numbers.map { ",\"\($0.key)\":\($0.value)" }.joined()
+            return "{\"prefix\":\"\(Data(prefix).base64EncodedString())\"\(fields)}\n"
+        }
+    }
+
+    private let prefix: [UInt8]
+    private let depth: Int
+    private var totals: [(prefix: [UInt8], totals: Totals)] = []
+    private var positions: [[UInt8]: Int] = [:]
+    /// The size of each key that exists so far, with its value.
+    private var sizes: [[UInt8]: Int64] = [:]
+    private var writes: [(revision: Int64, position: Int)] = []
+    private var revision: Int64 = 0
+
+    init(prefix: [UInt8], depth: Int) {
+        self.prefix = prefix
+        self.depth = depth
+    }
+
+    mutating func add(_ record: Record, at row: RecordKey) {
+        revision = row.revision.main
+        let key = Array(record.key)
+        guard key.starts(with: prefix) else { return }
+        let group = group(of: key)
+        let position = positions[group] ?? totals.count
+        if position == totals.count {
+            positions[group] = position
+            totals.append((group, Totals()))
+        }
+        let size = Int64(key.count + record.value.count)
+        let replaced =
+            row.isTombstone ? sizes.removeValue(forKey: key) : sizes.updateValue(size, forKey: key)
+        totals[position].totals.keys += (row.isTombstone ? 0 : 1) - (replaced == nil ? 0 : 1)
+        totals[position].totals.liveBytes += (row.isTombstone ? 0 : size) - (replaced ?? 0)
+        totals[position].totals.historyBytes += (row.isTombstone ? size : 0) + (replaced ?? 0)
+        writes.append((revision, position))
+    }
+
+    /// The key up to its slash number `depth`, or its last. A leading slash does not count.
+    private func group(of key: [UInt8]) -> [UInt8] {
+        let slash = UInt8(ascii: "/")
+        var (end, parts) = (key.first == slash ? 1 : 0, 0)
+        for index in key.indices.dropFirst() where key[index] == slash && parts < depth {
+            (end, parts) = (index + 1, parts + 1)
+        }
+        return Array(key[..<end])
+    }
+
+    func results(recent: Int64) -> [(prefix: [UInt8], totals: Totals)] {
+        var results = totals
+        for write in writes.reversed().prefix(while: { revision - $0.revision < recent }) {
+            results[write.position].totals.recentWrites += 1
+        }
+        func size(_ totals: Totals) -> Int64 { totals.liveBytes + totals.historyBytes }
+        return results.sorted { left, right in
+            size(left.totals) == size(right.totals)
+                ? left.prefix.lexicographicallyPrecedes(right.prefix)
+                : size(left.totals) > size(right.totals)
+        }
+    }
+}
