@@ -95,8 +95,8 @@ let control: [Target] = [
     .target(
         name: "EtcdAdmin",
         dependencies: [
-            "Controller", "EtcdClient", "EtcdProto", "GRPC", "PlainText", "Planning", "TLS",
-            nioCore, nioPosix,
+            "ClusterAPI", "Controller", "EtcdClient", "EtcdProto", "GRPC", "PlainText", "Planning",
+            "TLS", nioCore, nioPosix,
         ]
     ),
     .target(

@@ -128,7 +128,8 @@ class OperatorChart(unittest.TestCase):
         self.assertLessEqual({("etcdclusters", "list"), ("etcdbackups", "list")}, view)
         self.assertLess(view, edit)
         written = {resource for resource, verb in edit - view if verb == "patch"}
-        self.assertEqual(written, {"etcdclusters", "etcdbackups", "etcdclusters/scale"})
+        kinds = {"etcdclusters", "etcdbackups", "etcdusers"}
+        self.assertEqual(written, kinds | {"etcdclusters/scale"})
         self.assertEqual(aggregated(objects, "admin"), edit)
         self.assertEqual(aggregated(install(rbac={"aggregateClusterRoles": False}), "admin"), set())
 

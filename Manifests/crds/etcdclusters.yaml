@@ -96,13 +96,28 @@ spec:
                   message: etcd.image (on one machine, etcd.binary) is required when type is etcd
               adopt:
                 type: object
-                description: Adopts an unmanaged etcd cluster that is running on this machine. Managed members join one at a time, and one unmanaged member is removed for each.
+                description: 'Adopts a running etcd cluster: managed members join it, and its original members are removed. On Kubernetes, `kubectl etcd-operator adopt` writes these fields.'
                 properties:
                   endpoint:
                     type: string
                     pattern: ^\s*([Hh][Tt][Tt][Pp][Ss]?://)?([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:]{2,39}\]):[0-9]{1,5}/*\s*$
                     maxLength: 267
                     description: Client URL of any member of the cluster to adopt. The other members are discovered through it. An https URL requires spec.tls.mode Provided.
+                  statefulSet:
+                    type: string
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                    maxLength: 253
+                    description: StatefulSet that runs the cluster, in the same namespace. It is scaled to zero, and its Services lead to the new members. Kubernetes only, and required there.
+                  action:
+                    type: string
+                    enum:
+                    - Proceed
+                    - Hold
+                    - Cancel
+                    description: Proceed, the default, completes the adoption. Hold adds the new members and then waits. Cancel removes them again, unless an original member has left. Kubernetes only.
+                x-kubernetes-validations:
+                - rule: '!has(self.statefulSet) || has(self.endpoint)'
+                  message: statefulSet requires endpoint
               storage:
                 type: object
                 description: Location and size limit of each member's data.
@@ -293,7 +308,7 @@ spec:
                     description: If true, a restore into embedded members turns off the authentication in the restored data, unless other fields of spec.auth provide a login. Any client can then read and write every key. With none of these fields, such a restore is refused, even an automatic one.
                   enabled:
                     type: boolean
-                    description: If true, the operator creates the users root and etcd-operator and enables authentication, which requires TLS. If false, it disables authentication. If unset, it leaves authentication as it is.
+                    description: If true, the operator creates the users root and etcd-operator and enables authentication. If false, it disables authentication. If unset, it leaves authentication as it is.
                   rootPassword:
                     type: object
                     description: Source of the password of the user root. If unset, a password is generated.
@@ -569,6 +584,30 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                             maxLength: 253
                             description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          caSecretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Secret that holds the CA. Defaults to secretName.
+                          keys:
+                            type: object
+                            description: Other names for the Secret's keys.
+                            properties:
+                              certificate:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the certificate. Defaults to tls.crt.
+                              privateKey:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the private key. Defaults to tls.key.
+                              ca:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA. Defaults to ca.crt.
                           directory:
                             type: string
                             pattern: ^[^\x00]+$
@@ -577,6 +616,8 @@ spec:
                         x-kubernetes-validations:
                         - rule: has(self.secretName) != has(self.directory)
                           message: exactly one of secretName and directory must be set
+                        - rule: has(self.secretName) || !has(self.caSecretName) && !has(self.keys)
+                          message: caSecretName and keys require secretName
                       peer:
                         type: object
                         description: Certificate of the peer port, for server and client use. Give it a CA of its own, or client certificates open the peer port too.
@@ -586,6 +627,30 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                             maxLength: 253
                             description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          caSecretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Secret that holds the CA. Defaults to secretName.
+                          keys:
+                            type: object
+                            description: Other names for the Secret's keys.
+                            properties:
+                              certificate:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the certificate. Defaults to tls.crt.
+                              privateKey:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the private key. Defaults to tls.key.
+                              ca:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA. Defaults to ca.crt.
                           directory:
                             type: string
                             pattern: ^[^\x00]+$
@@ -594,6 +659,8 @@ spec:
                         x-kubernetes-validations:
                         - rule: has(self.secretName) != has(self.directory)
                           message: exactly one of secretName and directory must be set
+                        - rule: has(self.secretName) || !has(self.caSecretName) && !has(self.keys)
+                          message: caSecretName and keys require secretName
                       operator:
                         type: object
                         description: Client certificate of the operator.
@@ -603,6 +670,30 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                             maxLength: 253
                             description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          caSecretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Secret that holds the CA. Defaults to secretName.
+                          keys:
+                            type: object
+                            description: Other names for the Secret's keys.
+                            properties:
+                              certificate:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the certificate. Defaults to tls.crt.
+                              privateKey:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the private key. Defaults to tls.key.
+                              ca:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA. Defaults to ca.crt.
                           directory:
                             type: string
                             pattern: ^[^\x00]+$
@@ -611,6 +702,8 @@ spec:
                         x-kubernetes-validations:
                         - rule: has(self.secretName) != has(self.directory)
                           message: exactly one of secretName and directory must be set
+                        - rule: has(self.secretName) || !has(self.caSecretName) && !has(self.keys)
+                          message: caSecretName and keys require secretName
                 x-kubernetes-validations:
                 - rule: '!has(self.mode) || self.mode != ''Provided'' || (has(self.provided) && has(self.provided.server) && has(self.provided.peer) && has(self.provided.operator))'
                   message: mode Provided requires provided.server, provided.peer and provided.operator
@@ -1320,8 +1413,6 @@ spec:
             x-kubernetes-validations:
             - rule: '!has(self.adopt) || !has(self.adopt.endpoint) || !self.adopt.endpoint.matches(''(?i)https://'') || (has(self.tls) && has(self.tls.mode) && self.tls.mode == ''Provided'')'
               message: an https adopt.endpoint requires tls.mode Provided
-            - rule: '!has(self.auth) || !has(self.auth.enabled) || !self.auth.enabled || (has(self.tls) && has(self.tls.mode) && self.tls.mode != ''Disabled'' && !(has(self.tls.client) && has(self.tls.client.allowPlaintext) && self.tls.client.allowPlaintext))'
-              message: auth.enabled requires tls.mode Auto or Provided, without tls.client.allowPlaintext
             - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc)))'
               message: restore.from.backup requires backup.store or restore.from.cluster
             - rule: self.replicas != 0 || !has(self.storage) || !has(self.storage.ephemeral) || !self.storage.ephemeral
@@ -1672,6 +1763,29 @@ spec:
                   managed:
                     type: boolean
                     description: Whether the operator controls it, because spec.auth.enabled is set.
+              adoption:
+                type: object
+                description: Progress of spec.adopt on Kubernetes.
+                properties:
+                  statefulSet:
+                    type: string
+                    description: StatefulSet that is being adopted.
+                  stage:
+                    type: string
+                    enum:
+                    - Joining
+                    - Switching
+                    - Retiring
+                    - Complete
+                    - Canceling
+                    - Canceled
+                    description: Current stage. The adoption can be canceled until Retiring.
+                  nextSteps:
+                    type: array
+                    items:
+                      type: string
+                    description: What is left for you to do.
+                    x-kubernetes-list-type: atomic
               restore:
                 type: object
                 description: Status of the most recent spec.restore.

@@ -19,10 +19,10 @@ metadata:
     app.kubernetes.io/name: etcd-operator
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups]
+    resources: [etcdclusters, etcdbackups, etcdusers]
     verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/status, etcdbackups/status]
+    resources: [etcdclusters/status, etcdbackups/status, etcdusers/status]
     verbs: [patch]
   - apiGroups: [""]
     resources: [pods, persistentvolumeclaims]
@@ -37,12 +37,16 @@ rules:
   # an object's owner, which happens when an EtcdCluster is deleted and applied again.
   - apiGroups: [""]
     resources: [services]
-    verbs: [get, create, patch, delete]
+    verbs: [get, list, create, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, create, patch, delete]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
+    verbs: [get, create, patch, delete]
+  # For the DNS names of an adopted StatefulSet's Pods.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
     verbs: [get, create, patch, delete]
   - apiGroups: [""]
     resources: [events]
@@ -78,10 +82,10 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups]
+    resources: [etcdclusters, etcdbackups, etcdusers]
     verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/scale, etcdclusters/status, etcdbackups/status]
+    resources: [etcdclusters/scale, etcdclusters/status, etcdbackups/status, etcdusers/status]
     verbs: [get]
 ---
 # Writing an EtcdCluster grants as much as creating Pods, which edit and admin already allow.
@@ -96,7 +100,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups]
+    resources: [etcdclusters, etcdbackups, etcdusers]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [etcd-operator.dev]
     resources: [etcdclusters/scale]

@@ -199,13 +199,28 @@ spec:
                   message: etcd.image (on one machine, etcd.binary) is required when type is etcd
               adopt:
                 type: object
-                description: Adopts an unmanaged etcd cluster that is running on this machine. Managed members join one at a time, and one unmanaged member is removed for each.
+                description: 'Adopts a running etcd cluster: managed members join it, and its original members are removed. On Kubernetes, `kubectl etcd-operator adopt` writes these fields.'
                 properties:
                   endpoint:
                     type: string
                     pattern: ^\s*([Hh][Tt][Tt][Pp][Ss]?://)?([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:]{2,39}\]):[0-9]{1,5}/*\s*$
                     maxLength: 267
                     description: Client URL of any member of the cluster to adopt. The other members are discovered through it. An https URL requires spec.tls.mode Provided.
+                  statefulSet:
+                    type: string
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                    maxLength: 253
+                    description: StatefulSet that runs the cluster, in the same namespace. It is scaled to zero, and its Services lead to the new members. Kubernetes only, and required there.
+                  action:
+                    type: string
+                    enum:
+                    - Proceed
+                    - Hold
+                    - Cancel
+                    description: Proceed, the default, completes the adoption. Hold adds the new members and then waits. Cancel removes them again, unless an original member has left. Kubernetes only.
+                x-kubernetes-validations:
+                - rule: '!has(self.statefulSet) || has(self.endpoint)'
+                  message: statefulSet requires endpoint
               storage:
                 type: object
                 description: Location and size limit of each member's data.
@@ -396,7 +411,7 @@ spec:
                     description: If true, a restore into embedded members turns off the authentication in the restored data, unless other fields of spec.auth provide a login. Any client can then read and write every key. With none of these fields, such a restore is refused, even an automatic one.
                   enabled:
                     type: boolean
-                    description: If true, the operator creates the users root and etcd-operator and enables authentication, which requires TLS. If false, it disables authentication. If unset, it leaves authentication as it is.
+                    description: If true, the operator creates the users root and etcd-operator and enables authentication. If false, it disables authentication. If unset, it leaves authentication as it is.
                   rootPassword:
                     type: object
                     description: Source of the password of the user root. If unset, a password is generated.
@@ -672,6 +687,30 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                             maxLength: 253
                             description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          caSecretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Secret that holds the CA. Defaults to secretName.
+                          keys:
+                            type: object
+                            description: Other names for the Secret's keys.
+                            properties:
+                              certificate:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the certificate. Defaults to tls.crt.
+                              privateKey:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the private key. Defaults to tls.key.
+                              ca:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA. Defaults to ca.crt.
                           directory:
                             type: string
                             pattern: ^[^\x00]+$
@@ -680,6 +719,8 @@ spec:
                         x-kubernetes-validations:
                         - rule: has(self.secretName) != has(self.directory)
                           message: exactly one of secretName and directory must be set
+                        - rule: has(self.secretName) || !has(self.caSecretName) && !has(self.keys)
+                          message: caSecretName and keys require secretName
                       peer:
                         type: object
                         description: Certificate of the peer port, for server and client use. Give it a CA of its own, or client certificates open the peer port too.
@@ -689,6 +730,30 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                             maxLength: 253
                             description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          caSecretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Secret that holds the CA. Defaults to secretName.
+                          keys:
+                            type: object
+                            description: Other names for the Secret's keys.
+                            properties:
+                              certificate:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the certificate. Defaults to tls.crt.
+                              privateKey:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the private key. Defaults to tls.key.
+                              ca:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA. Defaults to ca.crt.
                           directory:
                             type: string
                             pattern: ^[^\x00]+$
@@ -697,6 +762,8 @@ spec:
                         x-kubernetes-validations:
                         - rule: has(self.secretName) != has(self.directory)
                           message: exactly one of secretName and directory must be set
+                        - rule: has(self.secretName) || !has(self.caSecretName) && !has(self.keys)
+                          message: caSecretName and keys require secretName
                       operator:
                         type: object
                         description: Client certificate of the operator.
@@ -706,6 +773,30 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                             maxLength: 253
                             description: Kubernetes only. Name of a Secret in the cluster's namespace.
+                          caSecretName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Secret that holds the CA. Defaults to secretName.
+                          keys:
+                            type: object
+                            description: Other names for the Secret's keys.
+                            properties:
+                              certificate:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the certificate. Defaults to tls.crt.
+                              privateKey:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the private key. Defaults to tls.key.
+                              ca:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA. Defaults to ca.crt.
                           directory:
                             type: string
                             pattern: ^[^\x00]+$
@@ -714,6 +805,8 @@ spec:
                         x-kubernetes-validations:
                         - rule: has(self.secretName) != has(self.directory)
                           message: exactly one of secretName and directory must be set
+                        - rule: has(self.secretName) || !has(self.caSecretName) && !has(self.keys)
+                          message: caSecretName and keys require secretName
                 x-kubernetes-validations:
                 - rule: '!has(self.mode) || self.mode != ''Provided'' || (has(self.provided) && has(self.provided.server) && has(self.provided.peer) && has(self.provided.operator))'
                   message: mode Provided requires provided.server, provided.peer and provided.operator
@@ -1423,8 +1516,6 @@ spec:
             x-kubernetes-validations:
             - rule: '!has(self.adopt) || !has(self.adopt.endpoint) || !self.adopt.endpoint.matches(''(?i)https://'') || (has(self.tls) && has(self.tls.mode) && self.tls.mode == ''Provided'')'
               message: an https adopt.endpoint requires tls.mode Provided
-            - rule: '!has(self.auth) || !has(self.auth.enabled) || !self.auth.enabled || (has(self.tls) && has(self.tls.mode) && self.tls.mode != ''Disabled'' && !(has(self.tls.client) && has(self.tls.client.allowPlaintext) && self.tls.client.allowPlaintext))'
-              message: auth.enabled requires tls.mode Auto or Provided, without tls.client.allowPlaintext
             - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc)))'
               message: restore.from.backup requires backup.store or restore.from.cluster
             - rule: self.replicas != 0 || !has(self.storage) || !has(self.storage.ephemeral) || !self.storage.ephemeral
@@ -1775,6 +1866,29 @@ spec:
                   managed:
                     type: boolean
                     description: Whether the operator controls it, because spec.auth.enabled is set.
+              adoption:
+                type: object
+                description: Progress of spec.adopt on Kubernetes.
+                properties:
+                  statefulSet:
+                    type: string
+                    description: StatefulSet that is being adopted.
+                  stage:
+                    type: string
+                    enum:
+                    - Joining
+                    - Switching
+                    - Retiring
+                    - Complete
+                    - Canceling
+                    - Canceled
+                    description: Current stage. The adoption can be canceled until Retiring.
+                  nextSteps:
+                    type: array
+                    items:
+                      type: string
+                    description: What is left for you to do.
+                    x-kubernetes-list-type: atomic
               restore:
                 type: object
                 description: Status of the most recent spec.restore.
@@ -1882,6 +1996,316 @@ spec:
       type: string
       jsonPath: .status.serviceURL
       priority: 1
+    - name: Age
+      type: date
+      jsonPath: .metadata.creationTimestamp
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
+  name: etcdusers.etcd-operator.dev
+spec:
+  group: etcd-operator.dev
+  names:
+    kind: EtcdUser
+    listKind: EtcdUserList
+    plural: etcdusers
+    singular: etcduser
+    shortNames:
+    - eu
+    categories:
+    - etcd
+  scope: Namespaced
+  versions:
+  - name: v1alpha1
+    served: true
+    storage: true
+    schema:
+      openAPIV3Schema:
+        type: object
+        description: EtcdUser declares a user of an etcd cluster, and the keys that it may use.
+        required:
+        - spec
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+            properties:
+              name:
+                type: string
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                maxLength: 63
+          spec:
+            type: object
+            description: The user's cluster, permissions and credentials.
+            properties:
+              cluster:
+                type: string
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                maxLength: 63
+                description: Name of an EtcdCluster in the same namespace.
+              permissions:
+                type: array
+                maxItems: 64
+                items:
+                  type: object
+                  required:
+                  - access
+                  properties:
+                    prefix:
+                      type: string
+                      minLength: 1
+                      maxLength: 1024
+                      description: All keys with this prefix.
+                    key:
+                      type: string
+                      minLength: 1
+                      maxLength: 1024
+                      description: One key, or the first of a range.
+                    rangeEnd:
+                      type: string
+                      minLength: 1
+                      maxLength: 1024
+                      description: The first key after the range.
+                    access:
+                      type: string
+                      enum:
+                      - Read
+                      - Write
+                      - ReadWrite
+                  x-kubernetes-validations:
+                  - rule: has(self.prefix) != has(self.key) && (has(self.key) || !has(self.rangeEnd))
+                    message: set either prefix, or key with an optional rangeEnd
+                x-kubernetes-list-type: atomic
+                description: Keys that the user may use. Each entry has a prefix, a key, or a key and a rangeEnd; and the access Read, Write or ReadWrite.
+              password:
+                type: object
+                description: Source of the password. If unset, a password is generated.
+                properties:
+                  file:
+                    type: string
+                    pattern: ^[^\x00]+$
+                    maxLength: 4095
+                    description: Path to a file that holds the password. Only the file's owner may have read access. Not on Kubernetes.
+                  secretKeyRef:
+                    type: object
+                    description: Kubernetes only. A Secret in place of file.
+                    properties:
+                      name:
+                        type: string
+                        pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                        maxLength: 253
+                        description: Name of a Secret in the same namespace.
+                      key:
+                        type: string
+                        pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                        maxLength: 253
+                        description: Key that holds the password.
+                    x-kubernetes-validations:
+                    - rule: has(self.name) && has(self.key)
+                      message: name and key are required
+                x-kubernetes-validations:
+                - rule: '!has(self.file) || !has(self.secretKeyRef)'
+                  message: file and secretKeyRef exclude each other
+              rotatePassword:
+                type: string
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                maxLength: 63
+                description: Each new value replaces the generated password. The old one stops working at once.
+              secretName:
+                type: string
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                maxLength: 253
+                description: Secret to write the credentials to. Defaults to <name>-etcd. Kubernetes only.
+              softLimit:
+                anyOf:
+                - type: integer
+                - type: string
+                x-kubernetes-int-or-string: true
+                minimum: 1024
+                maximum: 137438953472
+                pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
+                maxLength: 32
+                description: Size of the user's keys and values above which an alert fires. Writes still succeed.
+                x-kubernetes-validations:
+                - rule: type(self) == int || (quantity(self).compareTo(quantity('1Ki')) >= 0 && quantity(self).compareTo(quantity('128Gi')) <= 0)
+                  message: must be a number of bytes from 1Ki to 128Gi, such as 8Gi, 1.5Mi or 500M
+              restore:
+                type: object
+                description: Rewinds the keys that the user may write, once for each id, after a backup. Other keys, and keys with a lease, stay as they are.
+                properties:
+                  id:
+                    type: string
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    maxLength: 63
+                    description: Name of this rewind. An id that the EtcdUser was created with never runs.
+                  from:
+                    type: object
+                    description: The backup to go back to.
+                    properties:
+                      backup:
+                        type: string
+                        pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                        maxLength: 63
+                        description: Name of a backup as shown by `backup list`.
+                    x-kubernetes-validations:
+                    - rule: '!has(self.backup) || self.backup != ''latest'''
+                      message: backup must be a name, because latest may already include the mistake
+                  to:
+                    type: object
+                    description: The point to go back to. Requires spec.backup.continuous in the cluster.
+                    properties:
+                      time:
+                        type: string
+                        pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ][0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,9})?([Zz]|[+-][0-9]{2}:[0-9]{2})$
+                        maxLength: 35
+                        description: Point in time to go back to.
+                      revision:
+                        type: integer
+                        format: int64
+                        minimum: 1
+                        maximum: 9223372036854775807
+                        description: Revision to go back to.
+                x-kubernetes-validations:
+                - rule: has(self.id) && [has(self.from) && has(self.from.backup), has(self.to) && has(self.to.time), has(self.to) && has(self.to.revision)].exists_one(x, x)
+                  message: id and exactly one of from.backup, to.time and to.revision are required
+            required:
+            - cluster
+            x-kubernetes-validations:
+            - rule: '!has(self.password) || !has(self.rotatePassword)'
+              message: rotatePassword applies only to a generated password
+          status:
+            type: object
+            description: Observed state of the user.
+            properties:
+              observedGeneration:
+                type: integer
+                format: int64
+                description: Generation that this describes.
+              conditions:
+                type: array
+                description: The condition Ready.
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - type
+                items:
+                  type: object
+                  required:
+                  - type
+                  - status
+                  - reason
+                  - message
+                  - lastTransitionTime
+                  properties:
+                    type:
+                      type: string
+                      description: Type of the condition.
+                    status:
+                      type: string
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      description: 'Status of the condition: True, False or Unknown.'
+                    reason:
+                      type: string
+                      description: Machine-readable CamelCase reason for the status.
+                    message:
+                      type: string
+                      description: Human-readable explanation of the status.
+                    lastTransitionTime:
+                      type: string
+                      format: date-time
+                      description: Last time the condition changed from one status to another.
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                      description: The metadata.generation that the condition was evaluated for.
+              secretName:
+                type: string
+                description: Secret that holds the credentials.
+              usage:
+                type: object
+                description: Current keys that the user may write.
+                properties:
+                  time:
+                    type: string
+                    format: date-time
+                    description: When they were measured.
+                  keys:
+                    type: integer
+                    format: int64
+                    description: Number of keys.
+                  bytes:
+                    type: integer
+                    format: int64
+                    description: Size of keys and values, without history.
+                  ranges:
+                    type: array
+                    description: The same for each permission.
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - range
+                    items:
+                      type: object
+                      required:
+                      - range
+                      properties:
+                        range:
+                          type: string
+                          description: Its keys.
+                        keys:
+                          type: integer
+                          format: int64
+                          description: Number of keys.
+                        bytes:
+                          type: integer
+                          format: int64
+                          description: Size of keys and values.
+              restore:
+                type: object
+                description: The latest rewind.
+                properties:
+                  id:
+                    type: string
+                    description: Its spec.restore.id.
+                  phase:
+                    type: string
+                    enum:
+                    - Pending
+                    - Done
+                    - Failed
+                    - Skipped
+                    description: Pending until it has ended. The other phases are final.
+                  message:
+                    type: string
+                    description: What it changed, or why it has not.
+                  safetyBackup:
+                    type: string
+                    description: Backup of the state before it.
+    subresources:
+      status: {}
+    additionalPrinterColumns:
+    - name: Cluster
+      type: string
+      jsonPath: .spec.cluster
+    - name: Ready
+      type: string
+      jsonPath: .status["conditions[?(@"]["type=="Ready")]"].status
+    - name: Reason
+      type: string
+      jsonPath: .status["conditions[?(@"]["type=="Ready")]"].reason
+    - name: Keys
+      type: integer
+      jsonPath: .status.usage.keys
+    - name: Bytes
+      type: integer
+      jsonPath: .status.usage.bytes
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp

@@ -16,10 +16,10 @@ metadata:
   {{- $metadata | nindent 2 }}
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups]
+    resources: [etcdclusters, etcdbackups, etcdusers]
     verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/status, etcdbackups/status]
+    resources: [etcdclusters/status, etcdbackups/status, etcdusers/status]
     verbs: [patch]
   - apiGroups: [""]
     resources: [pods, persistentvolumeclaims]

@@ -11,10 +11,10 @@ metadata:
   {{- include "etcd-operator.metadata" (dict "root" . "labels" $readers) | nindent 2 }}
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups]
+    resources: [etcdclusters, etcdbackups, etcdusers]
     verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/scale, etcdclusters/status, etcdbackups/status]
+    resources: [etcdclusters/scale, etcdclusters/status, etcdbackups/status, etcdusers/status]
     verbs: [get]
 ---
 # Writing an EtcdCluster grants as much as creating Pods, which edit and admin already allow.
@@ -25,7 +25,7 @@ metadata:
   {{- include "etcd-operator.metadata" (dict "root" . "labels" $writers) | nindent 2 }}
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups]
+    resources: [etcdclusters, etcdbackups, etcdusers]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [etcd-operator.dev]
     resources: [etcdclusters/scale]

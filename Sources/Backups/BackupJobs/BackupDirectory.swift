@@ -18,6 +18,7 @@ import SystemClock
 ///     log/          the delta log on its way (`LogDirectory`)
 ///     safety/       what restores replaced, until the store has it
 ///     drill/        restores that are made only to see whether there could be one (`DrillJob`)
+///     rewind/       working copies and results of `RewindJob`
 package struct BackupDirectory: Sendable {
     package let path: String
     let disk: any Disk
@@ -352,6 +353,8 @@ extension ClusterDirectory {
         seen.last = last.map(BackupObservation.Summary.init)
         seen.last?.generation = ofLife.compactMap(\.generation).max() ?? 0
         seen.requested = memory.requested ?? [:]
+        // The next rewind reports a file that cannot be read.
+        seen.rewinds = (try? backups.rewinds()).flatMap { $0.isEmpty ? nil : $0 }
         seen.isUnguarded = memory.fence?.isEnforced == false
         if let schedule = spec.schedule, let last = seen.last {
             let offset = schedule.offsets(defaultZone: spec.timeZone)

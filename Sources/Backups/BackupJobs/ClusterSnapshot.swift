@@ -49,6 +49,20 @@ package enum ClusterSnapshot {
         return try await SnapshotReader(memberBinary: nil).value(of: key, in: path)
     }
 
+    /// The same with a `PrefixUsage` as JSON on each line, the largest first.
+    ///
+    /// - Parameter options: Flags of `etcd-member snapshot usage`.
+    package func usage(
+        _ options: [String],
+        in folder: String,
+        tell: (String) -> Void
+    ) async throws(OperatorError) -> any DiskFile {
+        let path = folder + "/usage.db"
+        try await write(to: path, tell: tell)
+        tell("counting keys")
+        return try await SnapshotReader(memberBinary: nil).usage(of: path, options)
+    }
+
     /// The same with the keys that have another value in another one, a line for each.
     package func difference(
         to other: ClusterSnapshot,

@@ -1,3 +1,5 @@
+import Backup
+package import ClusterAPI
 package import Controller
 import DiskIO
 import EtcdAdmin
@@ -8,8 +10,8 @@ package import Machine
 import NIOPosix
 import StateFiles
 
-/// Puts the keys that begin with a prefix back to what they were at another moment, as new writes
-/// to the cluster that serves. The usual accident is one prefix.
+/// Puts some ranges of keys back to what they were at another moment, as new writes to the cluster
+/// that serves.
 package struct PrefixRestore {
     /// What is to be done with one key; a line of `etcd-member snapshot diff -w json`.
     package struct Change: Hashable, Sendable, Decodable {
@@ -39,20 +41,24 @@ package struct PrefixRestore {
     private let changes: any DiskFile
     private let cluster: ClusterDirectory
     private let endpoint: String
+    private let spans: [KeySpan]
 
     /// Looks at what is there, and finds out what has to change. Nothing is written.
     ///
     /// - Parameters:
-    ///   - prefix: Not empty.
+    ///   - spans: Sorted, not overlapping, and at least one.
+    ///   - scope: Describes them after "no key", such as `had prefix /a/`.
     ///   - folder: For what is needed meanwhile; it may be gone when this has returned.
     package init(
         of cluster: ClusterDirectory,
         to past: PastSnapshot,
-        prefix: String,
+        spans: [KeySpan],
+        scope: String,
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) {
         self.cluster = cluster
+        self.spans = spans
         let present = try PresentSnapshot(of: cluster)
         let (now, then) = (folder + "/now.db", folder + "/then.db")
         // First, for the store may take its time: what is written after the other copy stays.
@@ -60,11 +66,31 @@ package struct PrefixRestore {
         endpoint = try await present.write(to: now, tell: tell)
         tell("comparing keys")
         let reader = try SnapshotReader(memberBinary: nil)
-        changes = try await reader.difference(now, then, prefix: prefix, asJSON: true)
+        changes = try await reader.difference(
+            now,
+            then,
+            prefix: Self.prefix(of: spans),
+            asJSON: true
+        )
         if let removed = try countOfRemovals() {
             let revision = try await reader.facts(of: now).hashRevision
-            try await refuseToEmpty(prefix, removed, at: revision)
+            try await refuseToEmpty(scope, removed, at: revision)
         }
+    }
+
+    /// A text that all of the keys begin with.
+    private static func prefix(of spans: [KeySpan]) -> String {
+        var bytes = spans[0].start.prefix { $0 != 0 }
+        func coversAll(_ outer: KeySpan) -> Bool { KeySpan.merging([outer] + spans) == [outer] }
+        while !bytes.isEmpty {
+            if let text = String(validating: bytes, as: UTF8.self),
+                coversAll(KeySpan(prefix: Array(bytes)))
+            {
+                return text
+            }
+            bytes.removeLast()
+        }
+        return ""
     }
 
     /// How many keys were not there then; nil where none of them goes, or another one was there.
@@ -81,28 +107,27 @@ package struct PrefixRestore {
 
     /// Nothing was there then: more likely the moment or the prefix is not the one that was meant.
     private func refuseToEmpty(
-        _ prefix: String,
+        _ scope: String,
         _ removed: Int64,
         at revision: Int64
     ) async throws(OperatorError) {
-        var request = RangeRequest()
-        request.key = Data(prefix.utf8)
-        // No text ends with the last byte that there is.
-        request.rangeEnd = Data(prefix.utf8.dropLast() + prefix.utf8.suffix(1).map { $0 + 1 })
-        request.revision = revision
-        request.countOnly = true
         let client = client()
-        let count: Int64
-        do throws(EtcdClientError) {
-            count = try await client.range(request).count
-        } catch {
-            throw OperatorError(.member, "\(error)", remedy: "try again")
+        var count: Int64 = 0
+        for span in spans {
+            var request = RangeRequest()
+            (request.key, request.rangeEnd) = (Data(span.start), Data(span.rangeEnd))
+            (request.revision, request.countOnly) = (revision, true)
+            do throws(EtcdClientError) {
+                count += try await client.range(request).count
+            } catch {
+                throw OperatorError(.member, "\(error)", remedy: "try again")
+            }
         }
         await client.close()
         guard removed < count else {
             throw OperatorError(
                 .refused,
-                "no key had prefix \(prefix) at that point in time, so the restore would only "
+                "no key \(scope) at that point in time, so the restore would only "
                     + "delete keys (\(removed))",
                 remedy: "to delete them, use `etcdctl del --prefix`"
             )
@@ -110,7 +135,27 @@ package struct PrefixRestore {
     }
 
     /// Every change, in the order of keys.
-    package func reader() -> ChangeReader { ChangeReader(changes) }
+    package func reader() -> ChangeReader { ChangeReader(changes, spans) }
+
+    /// Takes a full backup, which has every value that `apply` overwrites. Returns its name; nil if
+    /// nothing would be written.
+    package func backUp(
+        memberBinary: String? = nil,
+        tell: @escaping @Sendable (String) -> Void
+    ) async throws(OperatorError) -> String? {
+        var (reader, skipped) = (reader(), Outcome())
+        guard try nextGroup(&reader, &skipped) != nil else { return nil }
+        let job = try BackupJob(of: cluster, memberBinary: memberBinary, report: tell)
+        while true {
+            do throws(OperatorError) {
+                return try await job.run(BackupJob.Order()).name
+            } catch {
+                guard error.code == .locked else { throw error }
+                tell("waiting for another backup to finish")
+                guard (try? await Task.sleep(for: .seconds(1))) != nil else { throw error }
+            }
+        }
+    }
 
     /// Writes all of them, some at a time. A key that somebody has written since stays as it is.
     package func apply(tell: (String) -> Void) async throws(OperatorError) -> Outcome {
@@ -216,11 +261,14 @@ package struct PrefixRestore {
 /// Reads changes from a file that has one on each line.
 package struct ChangeReader {
     private let file: any DiskFile
+    /// Changes of other keys are left out.
+    private let spans: [KeySpan]
     private var offset: Int64 = 0
     private var rest: ArraySlice<UInt8> = []
 
-    fileprivate init(_ file: any DiskFile) {
+    fileprivate init(_ file: any DiskFile, _ spans: [KeySpan]) {
         self.file = file
+        self.spans = spans
     }
 
     /// The next one; nil at the end.
@@ -233,7 +281,8 @@ package struct ChangeReader {
                     let text = String(decoding: line.prefix(300), as: UTF8.self)
                     throw OperatorError(.process, "cannot parse the snapshot diff: \(text)")
                 }
-                return change
+                if spans.contains(where: { $0.contains(change.key) }) { return change }
+                continue
             }
             let start = offset
             let piece = try onDisk { [file] () throws(DiskError) in

@@ -42,6 +42,8 @@ package actor ClusterWorker {
     var backgroundStep: BackgroundStep?
     var authenticationCheck = AuthenticationCheck()
     var authObserver = AuthObserver()
+    /// Nil if the runtime manages no users.
+    var userState: UserState?
     /// The first member of a rebuilt cluster, until it is started. Its record says `launched`
     /// from the beginning, because it must never start with an empty data directory.
     var unstartedSeed: String?
@@ -58,6 +60,7 @@ package actor ClusterWorker {
         executor: Executor,
         backups: (any BackupReader)?,
         backupWork: (any BackupWork)?,
+        users: UserPorts? = nil,
         fleet: Fleet,
         planner: @escaping @Sendable (Observation) -> Plan,
         progress: AsyncStream<Progress>.Continuation,
@@ -78,6 +81,14 @@ package actor ClusterWorker {
         self.background = background
         self.watchdog = watchdog
         self.statusWriter = statusWriter
+        userState = users.map { ports in
+            let reconciler = UserReconciler(
+                ports,
+                certificates: executor.certificates,
+                clocks: executor.clocks
+            )
+            return UserState(ports: ports, reconciler: reconciler)
+        }
         backupScheduler = BackupScheduler(cluster: records.name, backups: backups, fleet: fleet)
         observer = ClusterObserver(
             runtime: executor.runtime,
@@ -169,6 +180,7 @@ package actor ClusterWorker {
         if !isFinished {
             await reportStatus(&observed.seen, plan, spec, failure: failure)
             await runBackupJobs(plan, observed.seen)
+            await manageUsers(observed.seen)
         }
         commands.respond(
             plan,
@@ -177,7 +189,8 @@ package actor ClusterWorker {
             failure: failure,
             copyError: copies?.error
         )
-        return nextDelay(plan, observed.seen)
+        let delay = nextDelay(plan, observed.seen)
+        return min(delay, usersDueIn ?? delay)
     }
 
     private func observe(
@@ -193,6 +206,7 @@ package actor ClusterWorker {
         seen.rejected = spec.rejection ?? refusal
         seen.outOfReach = spec.readError
         seen.backupRequests = spec.backupRequests.map(\.metadata.name)
+        seen.users = spec.users
         seen.runningStep = backgroundStep?.step
         seen.seedBuild = executor.preparedSeed.build
         // First, because the probes need the operator's certificate.

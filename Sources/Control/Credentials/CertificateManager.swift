@@ -81,6 +81,38 @@ package actor CertificateManager: Certificates {
         return try await delivery.deliver(files, to: member)
     }
 
+    package func files(
+        for user: String,
+        held: [String: String],
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) throws(OperatorError) -> [String: String] {
+        guard let state, let clients = issued?.clients, let spec = record.tlsSpec else {
+            throw OperatorError(.state, "the cluster has no certificates yet")
+        }
+        var request = LeafRequest.application
+        request.user = user
+        var old: Leaf?
+        if let certificate = held["tls.crt"], let key = held["tls.key"],
+            (try? Certificate(pem: certificate))?.commonName == user
+        {
+            old = Leaf(pair: KeyPair(certificate: certificate, key: key), names: [])
+        }
+        var leaf: Leaf?
+        do throws(PKIError) {
+            let lead = spec.rotateBefore.components.seconds
+            // As for members, the next issuer steps in if the current one cannot serve.
+            for case let issuer? in [state.current, state.next] where leaf == nil {
+                leaf = try issuer.leaf(for: request, held: old, lead: lead, at: now.seconds)
+            }
+        } catch {
+            throw OperatorError(.state, "cannot issue a certificate for \(user): \(error)")
+        }
+        var files = clients.applicationFiles.compactMapValues(\.self)
+        (files["tls.crt"], files["tls.key"]) = (leaf?.pair.certificate, leaf?.pair.key)
+        return files
+    }
+
     // MARK: - Deciding
 
     /// Brings both documents up to date.

@@ -9,6 +9,8 @@ struct LeafRequest: Hashable, Sendable {
     let host: String?
     /// The subject alternative names of a certificate that the operator issues.
     let names: [String]
+    /// The etcd user that an application's certificate stands for; nil for none.
+    var user: String?
 
     static let `operator` = LeafRequest(purpose: .operator, host: nil, names: [])
     static let application = LeafRequest(purpose: .application, host: nil, names: [])
@@ -16,7 +18,9 @@ struct LeafRequest: Hashable, Sendable {
 
     /// etcd takes the common name as a user name. `etcdctl user add` splits its argument at a
     /// colon, so no user gets this name by accident.
-    var commonName: String { purpose == .gateway ? "" : "etcd-operator:\(purpose.rawValue)" }
+    var commonName: String {
+        user ?? (purpose == .gateway ? "" : "etcd-operator:\(purpose.rawValue)")
+    }
 
     /// etcd's gateway dials its own member with the server certificate.
     var usages: [CertificateAuthority.Usage] { host == nil ? [.client] : [.server, .client] }

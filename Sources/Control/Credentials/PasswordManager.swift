@@ -8,9 +8,6 @@ package import Controller
 package struct PasswordManager: Passwords {
     private let store: any PasswordStore
 
-    /// bcrypt ignores the rest, and newer etcd releases reject it.
-    private static let maxPasswordBytes = 72
-
     package init(store: any PasswordStore) {
         self.store = store
     }
@@ -34,7 +31,7 @@ package struct PasswordManager: Passwords {
         let wanted = try await accounts(for: auth)
         // Of two accounts with one name, the first counts.
         let generated = [Account.rootName, Account.operatorName].map { name in
-            Account(name: name, password: Self.newPassword())
+            Account(name: name, password: Account.newPassword())
         }
         guard let users = RootUsers(wanted.known + generated) else {
             fatalError("the generated accounts include root and the operator's user")
@@ -55,7 +52,8 @@ package struct PasswordManager: Passwords {
             return accounts
         }
         let text = try await store.read(auth.rootPassword)
-        let root = Account(name: Account.rootName, password: try Self.password(in: text))
+        let password = try Account.password(in: text, field: "spec.auth.rootPassword")
+        let root = Account(name: Account.rootName, password: password)
         guard let listed = accounts.first, listed.name == root.name else {
             return accounts + [root]
         }
@@ -68,23 +66,4 @@ package struct PasswordManager: Passwords {
         }
         return accounts
     }
-
-    /// Editors and `echo` add a line break, which is not part of the password.
-    private static func password(in text: String) throws(OperatorError) -> String {
-        let lines = text.split(whereSeparator: \.isNewline)
-        guard lines.count == 1, lines[0].utf8.count <= maxPasswordBytes,
-            !lines[0].unicodeScalars.contains(where: { $0.value < 0x20 || $0.value == 0xFFFD })
-        else {
-            throw OperatorError(
-                .refused,
-                "spec.auth.rootPassword does not hold a usable password",
-                remedy: "write one line of 1 to \(maxPasswordBytes) bytes of UTF-8, without "
-                    + "control characters"
-            )
-        }
-        return String(lines[0])
-    }
-
-    /// 192 bits from the system's secure generator, in hexadecimal.
-    private static func newPassword() -> String { randomUID() + randomUID() + randomUID() }
 }

@@ -74,7 +74,7 @@ extension EtcdMembers {
     }
 
     /// A client with the operator's certificate and this account. The caller closes it.
-    private func temporaryClient(of url: String, as account: Account?) -> EtcdClient {
+    func temporaryClient(of url: String, as account: Account?) -> EtcdClient {
         let user = account.map { EtcdUser($0) }
         var own = access
         own.user = { user }
@@ -83,13 +83,22 @@ extension EtcdMembers {
 }
 
 extension EtcdClient {
-    fileprivate func perform(_ change: AuthChange) async throws(EtcdClientError) {
-        let rootRole = "root"
+    func addRole(_ role: String) async throws(EtcdClientError) {
+        var request = AuthRoleAddRequest()
+        request.name = role
+        let _: AuthRoleAddResponse = try await call("Auth/RoleAdd", request)
+    }
+
+    func grantRole(_ role: String, to user: String) async throws(EtcdClientError) {
+        var request = AuthUserGrantRoleRequest()
+        request.user = user
+        request.role = role
+        let _: AuthUserGrantRoleResponse = try await call("Auth/UserGrantRole", request)
+    }
+
+    func perform(_ change: AuthChange) async throws(EtcdClientError) {
         switch change {
-        case .addRootRole:
-            var request = AuthRoleAddRequest()
-            request.name = rootRole
-            let _: AuthRoleAddResponse = try await call("Auth/RoleAdd", request)
+        case .addRootRole: try await addRole("root")
         case .addUser(let account):
             var request = AuthUserAddRequest()
             request.name = account.name
@@ -103,11 +112,7 @@ extension EtcdClient {
             request.password = account.password
             let operation = "Auth/UserChangePassword"
             let _: AuthUserChangePasswordResponse = try await call(operation, request)
-        case .grantRootRole(let user):
-            var request = AuthUserGrantRoleRequest()
-            request.user = user
-            request.role = rootRole
-            let _: AuthUserGrantRoleResponse = try await call("Auth/UserGrantRole", request)
+        case .grantRootRole(let user): try await grantRole("root", to: user)
         case .enable:
             let _: AuthEnableResponse = try await call("Auth/AuthEnable", AuthEnableRequest())
         case .disable:

@@ -247,7 +247,7 @@ package final class EtcdMembers: Members {
         }
     }
 
-    private func client(_ url: String) -> EtcdClient {
+    func client(_ url: String) -> EtcdClient {
         clients.withLock { clients in
             if let client = clients[url] { return client }
             let client = access.client(of: url, group: group)

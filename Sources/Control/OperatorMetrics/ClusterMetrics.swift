@@ -33,6 +33,7 @@ package enum ClusterMetrics {
     ///   - isManaged: An operator is at work.
     package static func text(
         of clusters: [EtcdCluster],
+        users: [UserResource] = [],
         rejectedFiles: [String] = [],
         at now: Timestamp,
         isManaged: Bool
@@ -60,11 +61,12 @@ package enum ClusterMetrics {
                 }
             }
         }
+        UserMetrics.write(users, to: &out)
         return out.text
     }
 
     /// The exposition format has no escapes for control characters other than line feeds.
-    private static func visible(_ label: String) -> String {
+    static func visible(_ label: String) -> String {
         label.escapingControls(keepingLayout: true)
     }
 

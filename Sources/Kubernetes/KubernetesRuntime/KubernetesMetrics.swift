@@ -7,7 +7,14 @@ import StateFiles
 package enum KubernetesMetrics {
     /// - Parameter resources: The EtcdClusters. Only the leader reports them, so that a sum over
     ///   replicas counts each once.
-    package static func text(of resources: [Object], isLeader: Bool, at now: Timestamp) -> String {
+    package static func text(
+        of resources: [Object],
+        users: [Object] = [],
+        isLeader: Bool,
+        at now: Timestamp
+    ) -> String {
+        let declared = (isLeader ? users : []).map { UserResource(served: $0) }
+            .sorted { $0.metadata.clusterName < $1.metadata.clusterName }
         let sorted = clusters(in: resources, isLeader: isLeader)
         let leader = """
             # HELP etcd_operator_leader Whether this replica holds the Lease (1) or not (0).
@@ -15,7 +22,7 @@ package enum KubernetesMetrics {
             etcd_operator_leader \(isLeader ? 1 : 0)
 
             """
-        return ClusterMetrics.text(of: sorted, at: now, isManaged: true) + leader
+        return ClusterMetrics.text(of: sorted, users: declared, at: now, isManaged: true) + leader
     }
 
     /// The clusters that this replica reports, sorted by name.

@@ -89,6 +89,7 @@ package struct KubernetesOperator: Sendable {
             () throws(OperatorError) -> String in
             KubernetesMetrics.text(
                 of: self.supervisor.resources,
+                users: self.supervisor.users,
                 isLeader: self.election.isHeld,
                 at: wallNow()
             )

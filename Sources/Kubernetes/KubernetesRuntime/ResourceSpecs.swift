@@ -13,6 +13,7 @@ package struct ResourceSpecs: SpecProvider {
     private let records: ConfigMapRecords
     private let logger: Logger
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
+    var users: @Sendable () -> DeclaredUsers = { DeclaredUsers() }
 
     /// - Parameter resource: Reads the cached EtcdCluster; nil once it is deleted.
     package init(
@@ -79,6 +80,7 @@ package struct ResourceSpecs: SpecProvider {
         records.publisher.setServiceURL(cluster.spec.serviceURL(of: cluster.name))
         // A new work PVC may not know of a request that was fulfilled, and would repeat it.
         spec.backupRequests = backupRequests().filter { $0.status?.phase != .taken }
+        spec.users = users()
         return spec
     }
 

@@ -15,8 +15,9 @@ final class Supervisor: Sendable {
         let clusters: Informer
         let pods: Informer
         let claims: Informer
-        /// Not awaited: healing must not depend on the EtcdBackup CRD.
+        /// Not awaited: healing must not depend on the CRDs of these two.
         let backups: Informer
+        let users: Informer
 
         var hasSynced: Bool { clusters.hasSynced && pods.hasSynced && claims.hasSynced }
     }
@@ -65,7 +66,8 @@ final class Supervisor: Sendable {
                 clusters: informer(.etcdClusters, namespace, nil),
                 pods: informer(.pods, namespace, MetadataKey.cluster),
                 claims: informer(.claims, namespace, MetadataKey.cluster),
-                backups: informer(.etcdBackups, namespace, nil)
+                backups: informer(.etcdBackups, namespace, nil),
+                users: informer(.etcdUsers, namespace, nil)
             )
         }
         nodes = informer(.nodes, nil, nil)
@@ -86,6 +88,10 @@ final class Supervisor: Sendable {
             guard let new, old?.uid != new.uid || old?.generation != new.generation else { return }
             self.trigger(EtcdBackup(served: new).cluster)
         }
+        let onUser: Informer.Handler = { old, new in
+            guard old?.uid != new?.uid || old?.generation != new?.generation else { return }
+            for case let user? in [old, new] { self.trigger(user.userCluster) }
+        }
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { await self.nodes.run(onChange: onNode) }
             for scope in scopes {
@@ -93,6 +99,7 @@ final class Supervisor: Sendable {
                 tasks.addTask { await scope.pods.run(onChange: onMember) }
                 tasks.addTask { await scope.claims.run(onChange: onMember) }
                 tasks.addTask { await scope.backups.run(onChange: onBackup) }
+                tasks.addTask { await scope.users.run(onChange: onUser) }
             }
             tasks.addTask { await self.supervise() }
         }
@@ -108,6 +115,7 @@ final class Supervisor: Sendable {
             }
             for scope in synced {
                 await reportUnmatched(scope.backups, scope.clusters, api: api, logger: logger)
+                await reportUnmatched(users: scope.users, scope.clusters, api: api, logger: logger)
             }
             // In this loop, so that no worker starts on data that is being deleted.
             if !synced.isEmpty { await deletion.advance() }
@@ -122,6 +130,9 @@ final class Supervisor: Sendable {
 
     /// The cached EtcdClusters.
     var resources: [Object] { scopes.flatMap { $0.clusters.objects } }
+
+    /// The cached EtcdUsers.
+    var users: [Object] { scopes.flatMap { $0.users.objects } }
 
     private var allWorkers: [ClusterName: Running] { workers.withLock { $0 } }
 
@@ -222,14 +233,15 @@ final class Supervisor: Sendable {
             onRollback: { self.allWorkers[name]?.task.cancel() }
         )
         let runtime = PodRuntime(context: context, records: records)
+        let members = EtcdMembers(
+            group: MultiThreadedEventLoopGroup.singleton,
+            access: runtime.access
+        )
         let executor = Executor(
             records: records,
             runtime: runtime,
             volumes: runtime,
-            members: EtcdMembers(
-                group: MultiThreadedEventLoopGroup.singleton,
-                access: runtime.access
-            ),
+            members: members,
             programs: ImageStore(image: configuration.memberImage),
             certificates: PodCertificates(runtime),
             passwords: PodPasswords(runtime),
@@ -238,11 +250,13 @@ final class Supervisor: Sendable {
         )
         var specs = ResourceSpecs(records: records, logger: logger, resource: current)
         specs.backupRequests = context.backupRequests
+        specs.users = { DeclaredUsers(of: name, in: scope.users) }
         return ClusterWorker(
             specs: specs,
             executor: executor,
             backups: WorkPodBackups(runtime),
             backupWork: WorkPodBackups(runtime),
+            users: UserPorts(requests: members, store: UserSecrets(runtime)),
             fleet: fleet,
             planner: Planning.plan,
             progress: progress,

@@ -301,12 +301,13 @@ package final class LocalOperator: Sendable {
         -> LocalWorker
     {
         let cluster = directory.cluster(name)
+        let members = EtcdMembers(of: cluster, group: group)
         return LocalWorker(
             cluster,
             trash: directory.root + "/trash",
             catalog: { [specs] in specs.current },
             processes: runtime,
-            members: EtcdMembers(of: cluster, group: group),
+            members: members,
             programs: programs,
             tools: MemberTools(events: events, programs: programs, disk: directory.disk),
             ports: ports,
@@ -317,6 +318,7 @@ package final class LocalOperator: Sendable {
                 memberBinary: programs.embeddedPath,
                 events: events
             ),
+            userRequests: members,
             fleet: fleet,
             progress: report,
             logger: logger

@@ -57,6 +57,9 @@ package struct BackupProcess: BackupWork {
             try await run("prepare", ["--restore", restore.argument] + secret) { process in
                 fetching.process.withLock { $0 = process }
             }
+        case .rewind(let order):
+            let text = String(decoding: JSON.encode(order, pretty: false), as: UTF8.self)
+            try await run("rewind", ["--order", text])
         case .drill: try await run("verify", ["latest", "--restore", "--scheduled"], niceness: 19)
         }
     }

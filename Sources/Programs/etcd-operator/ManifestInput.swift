@@ -28,7 +28,10 @@ extension Manifest {
         try requireNoErrors(errors)
         guard !objects.isEmpty else {
             let names = paths.joined(separator: ", ")
-            throw CommandFailure(.failed, "no EtcdCluster or EtcdBackup found in \(names)")
+            throw CommandFailure(
+                .failed,
+                "no EtcdCluster, EtcdBackup or EtcdUser found in \(names)"
+            )
         }
         return objects
     }

@@ -4,15 +4,21 @@ import ClusterAPI
 import Machine
 import MachineOperator
 
-/// What `get` lists: the two resource kinds, and the parts of a cluster.
+/// What `get` lists: the resource kinds, and the parts of a cluster.
 enum ListedKind: String, CaseIterable {
     case clusters, members, backups, events
     case etcdBackups = "etcdbackups"
+    case etcdUsers = "etcdusers"
 
     init?(_ word: String) {
         let name = word.lowercased()
         if let kind = ResourceKind(name) {
-            self = kind == .etcdCluster ? .clusters : .etcdBackups
+            self =
+                switch kind {
+                case .etcdCluster: .clusters
+                case .etcdBackup: .etcdBackups
+                case .etcdUser: .etcdUsers
+                }
         } else if let kind = ListedKind(rawValue: name) ?? ListedKind(rawValue: name + "s") {
             self = kind
         } else if name == "ev" {
@@ -27,8 +33,8 @@ enum ListedKind: String, CaseIterable {
             let known = ResourceKind.allValueStrings + ListedKind.allCases.map(\.rawValue)
             let hint = Suggestion.hint(for: word, among: known)
             throw ValidationError(
-                "unknown kind \"\(word)\": expected etcdclusters (ec), etcdbackups (eb), members, "
-                    + "backups or events\(hint)"
+                "unknown kind \"\(word)\": expected etcdclusters (ec), etcdbackups (eb), "
+                    + "etcdusers (eu), members, backups or events\(hint)"
             )
         }
         self = kind
@@ -80,7 +86,7 @@ struct ResourceArguments: ParsableArguments {
             if word != "all" {
                 kinds.append(try ListedKind(checking: String(word)))
             } else if names.isEmpty {
-                kinds += [ListedKind.clusters, ListedKind.etcdBackups]
+                kinds += [ListedKind.clusters, ListedKind.etcdBackups, ListedKind.etcdUsers]
             } else {
                 throw ValidationError("`all` cannot be used with a name; specify a kind instead")
             }

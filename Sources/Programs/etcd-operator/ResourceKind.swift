@@ -8,11 +8,13 @@ import Machine
 enum ResourceKind: CaseIterable, ExpressibleByArgument {
     case etcdCluster
     case etcdBackup
+    case etcdUser
 
     private var names: [String] {
         switch self {
         case .etcdCluster: EtcdCluster.names
         case .etcdBackup: EtcdBackup.names
+        case .etcdUser: UserResource.names
         }
     }
 
@@ -54,7 +56,8 @@ enum ResourceKind: CaseIterable, ExpressibleByArgument {
         }
         let hint = Suggestion.hint(for: name, among: ResourceKind.allValueStrings)
         throw ValidationError(
-            "unknown kind \"\(name)\": expected etcdclusters (ec) or etcdbackups (eb)\(hint)"
+            "unknown kind \"\(name)\": expected etcdclusters (ec), etcdbackups (eb) or "
+                + "etcdusers (eu)\(hint)"
         )
     }
 

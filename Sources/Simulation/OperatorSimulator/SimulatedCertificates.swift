@@ -17,6 +17,15 @@ final class SimulatedCertificates: Certificates, @unchecked Sendable {  // becau
         return CertificateObservation(trustHash: "ca-\(world.caRotations)")
     }
 
+    func files(
+        for user: String,
+        held: [String: String],
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> [String: String] {
+        throw OperatorError(.refused, "users are not simulated")
+    }
+
     func provide(
         for member: ClusterRecord.Member,
         in record: ClusterRecord,

@@ -41,6 +41,7 @@ extension FieldType {
                 "additionalProperties": FieldType.text(values),
             ])
         case .object: .map(["type": "object", "x-kubernetes-preserve-unknown-fields": true])
+        case .permissions: Permission.openAPI
         case .objects:
             .map([
                 "type": "array", "items": FieldType.object.openAPI,
@@ -53,7 +54,7 @@ extension FieldType {
     func celRules(at place: FieldPath) -> [CELRule] {
         switch self {
         case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .hosts, .networks,
-            .object, .objects:
+            .object, .objects, .permissions:
             return []
         case .quantity(let range):
             // The bounds of a plain number are in the form.

@@ -22,6 +22,8 @@ package enum FieldType: Hashable, Sendable {
     case object
     /// A list of Kubernetes objects with any contents.
     case objects
+    /// A list of `Permission`.
+    case permissions
 
     /// Ready to follow the word "expected".
     package var expectation: String {
@@ -51,6 +53,7 @@ package enum FieldType: Hashable, Sendable {
         case .texts: "a map of strings to strings"
         case .object: "a map, as in a Kubernetes Pod"
         case .objects: "a list of maps, as in a Kubernetes Pod"
+        case .permissions: Permission.expectation
         }
     }
 
@@ -68,7 +71,7 @@ package enum FieldType: Hashable, Sendable {
         case .paths, .hosts, .networks: "[]string"
         case .texts: "map[string]string"
         case .object: "object"
-        case .objects: "[]object"
+        case .objects, .permissions: "[]object"
         }
     }
 }

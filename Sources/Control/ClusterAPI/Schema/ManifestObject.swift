@@ -34,7 +34,8 @@ package struct ManifestObject: Sendable {
     private var apiVersion: String? { string("apiVersion") }
 
     private var hasOurKind: Bool {
-        [EtcdCluster.kind, EtcdBackup.kind].contains { $0.lowercased() == kind?.lowercased() }
+        [EtcdCluster.kind, EtcdBackup.kind, UserResource.kind]
+            .contains { $0.lowercased() == kind?.lowercased() }
     }
 
     private var isOurs: Bool {

@@ -190,7 +190,7 @@ extension EtcdCluster {
         ),
     ]
 
-    private static let conditions = [
+    static let conditions = [
         StatusField(
             "status.conditions",
             .list(key: "type"),

@@ -106,6 +106,10 @@ final class BackupScheduler {
             deltaLogBackoff = ranLong ? .seconds(1) : min(deltaLogBackoff * 2, .seconds(60))
             return failure(.logEnded, error, backoff: deltaLogBackoff)
         case .fetch(let restore): return await evaluateFetch(of: restore, error)
+        case .rewind(let order):
+            if let error { return failure(.rewindFailed, error, backoff: .seconds(20)) }
+            let message = "rewind \(order.restore.id) of user \(order.user) is done"
+            return Completion(events: [(.normal, .rewound, message)])
         case .drill:
             if let error { return failure(.drillFailed, error, backoff: .seconds(600)) }
             guard let drill = await backups?.lastDrill() else { return Completion() }

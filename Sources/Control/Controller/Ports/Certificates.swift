@@ -18,4 +18,15 @@ package protocol Certificates: Sendable {
         in record: ClusterRecord,
         at now: Timestamp
     ) async throws(OperatorError) -> String?
+
+    /// An application's files with a certificate in this user's name, unless certificates are
+    /// provided. It may overlap with the other calls.
+    ///
+    /// - Parameter held: The user's present files. Their certificate is kept until it is due.
+    func files(
+        for user: String,
+        held: [String: String],
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> [String: String]
 }

@@ -30,6 +30,30 @@ package struct Account: Hashable, Sendable, CustomStringConvertible, CustomRefle
     package var customMirror: Mirror { Mirror(self, children: ["name": name]) }
 }
 
+extension Account {
+    /// bcrypt ignores the rest, and newer etcd releases reject it.
+    private static let maxPasswordBytes = 72
+
+    /// Editors and `echo` add a line break, which is not part of the password.
+    package static func password(in text: String, field: String) throws(OperatorError) -> String {
+        let lines = text.split(whereSeparator: \.isNewline)
+        guard lines.count == 1, lines[0].utf8.count <= maxPasswordBytes,
+            !lines[0].unicodeScalars.contains(where: { $0.value < 0x20 || $0.value == 0xFFFD })
+        else {
+            throw OperatorError(
+                .refused,
+                "\(field) does not hold a usable password",
+                remedy: "write one line of 1 to \(maxPasswordBytes) bytes of UTF-8, without "
+                    + "control characters"
+            )
+        }
+        return String(lines[0])
+    }
+
+    /// 192 bits from the system's secure generator, in hexadecimal.
+    package static func newPassword() -> String { randomUID() + randomUID() + randomUID() }
+}
+
 package struct Accounts: Hashable, Sendable {
     /// An account whose password is yet to be generated is left out.
     package var known: [Account]

@@ -33,6 +33,7 @@ package struct DeclaredSpec: Sendable {
     package var readError: String?
     package var warnings: [String] = []
     package var backupRequests: [EtcdBackup] = []
+    package var users = DeclaredUsers()
 
     package init(_ cluster: EtcdCluster, source: String, resolve: @escaping Resolver) {
         self.cluster = cluster

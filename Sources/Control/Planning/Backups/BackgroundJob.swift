@@ -12,6 +12,8 @@ package enum BackgroundJob: Hashable, Sendable, Codable {
     case fetch(ClusterSpec.Restore)
     /// Restore the latest backup into a scratch member.
     case drill
+    /// Put one user's keys back.
+    case rewind(RewindOrder)
 
     /// A cluster runs one job of each kind at a time.
     package enum Kind: Hashable, Sendable {
@@ -19,6 +21,7 @@ package enum BackgroundJob: Hashable, Sendable, Codable {
         case following
         case fetching
         case drilling
+        case rewinding
     }
 
     package var kind: Kind {
@@ -27,6 +30,7 @@ package enum BackgroundJob: Hashable, Sendable, Codable {
         case .writeDeltaLog: .following
         case .fetch: .fetching
         case .drill: .drilling
+        case .rewind: .rewinding
         }
     }
 }
@@ -39,6 +43,7 @@ extension BackgroundJob: CustomStringConvertible {
         case .writeDeltaLog: "start the delta log"
         case .fetch(let restore): "fetch the snapshot for restore \(restore.id)"
         case .drill: "run a restore drill"
+        case .rewind(let order): "rewind the keys of user \(order.user) (\(order.restore.id))"
         }
     }
 }

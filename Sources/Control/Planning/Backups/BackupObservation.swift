@@ -40,6 +40,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var oldest: Summary?
     /// Those that an `EtcdBackup` asked for, by its name; also when they are gone by now.
     package var requested: [String: Summary] = [:]
+    /// Each user's last attempt at a rewind, by the user's name.
+    package var rewinds: [String: RewindStatus]?
     /// The first time after the last one that the schedule names; nil where there is none.
     package var next: Timestamp?
     /// The time after that.

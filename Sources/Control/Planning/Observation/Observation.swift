@@ -80,6 +80,7 @@ package struct Observation: Hashable, Sendable {
     package var auth: AuthObservation?
     /// Nil if the cluster uses no TLS.
     package var certificates: CertificateObservation?
+    package var users = DeclaredUsers()
     /// Nil unless a StatefulSet is being adopted.
     package var adoption: AdoptionObservation?
     /// The step that is running in the background, across reconciles.

@@ -49,6 +49,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package private(set) var departed: [Departed]
     /// The voters added outside the operator, as last observed; nil if there are none.
     package var unmanagedVoters: [UnmanagedVoter]?
+    /// The declared users, by name; nil if there are none.
+    package var users: [String: UserRecord]?
     /// Nil unless the cluster came from a StatefulSet.
     package var adoption: Adoption?
     /// Set while the cluster is being rebuilt.
@@ -94,6 +96,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         case unmanagedVoters = "strangers"
         case recovery, restores, lastDataLoss, predecessors, rollout, defaults, accepted, applied
         case retiringTLS, source, sourceFolder, reservedSeed, replaced, objectDefaults, adoption
+        case users
     }
 
     /// A member's address and its pair of ports within a block. A removed member frees its slot,

@@ -19,6 +19,7 @@ extension ClusterView {
             isDeltaLogDue ? .writeDeltaLog : nil,
             restoreToFetch.map(BackgroundJob.fetch),
             isDrillDue ? .drill : nil,
+            isActive && voters.hasQuorum ? seen.dueRewind.map(BackgroundJob.rewind) : nil,
         ].compactMap(\.self)
     }
 

@@ -11,6 +11,8 @@ package enum Fact: Hashable, Sendable {
     case unmanagedVoters([UnmanagedVoter])
     /// An original member of an adopted StatefulSet is listed under a new ID.
     indirect case rejoined(ClusterRecord.Member)
+    /// A user was declared, or its rewind has ended; nil if it is no longer declared.
+    case user(name: String, UserRecord?)
     /// The cluster serves for the first time since its last restore.
     case restoreServed(at: Timestamp)
     /// The member's data is corrupt. This is kept on its volume, not in the record.
@@ -20,7 +22,7 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
-        case .hasLog, .restoreServed, .damaged: false
+        case .hasLog, .restoreServed, .damaged, .user: false
         }
     }
 
@@ -53,7 +55,7 @@ package enum Fact: Hashable, Sendable {
         {
             facts.append(.restoreServed(at: seen.now.wall))
         }
-        return facts
+        return facts + seen.userFacts(in: record)
     }
 }
 
@@ -64,6 +66,10 @@ extension ClusterRecord {
             case .hasLog(let name): update(name) { $0.hasLog = true }
             case .unlisted(let name, let time): update(name) { $0.departure?.unlistedAt = time }
             case .unmanagedVoters(let found): unmanagedVoters = found.isEmpty ? nil : found
+            case .user(let name, let entry):
+                var known = users ?? [:]
+                known[name] = entry
+                users = known.isEmpty ? nil : known
             case .rejoined(let member): readmit(member)
             case .restoreServed(let time):
                 if let last = restores?.indices.last { restores?[last].served = time }

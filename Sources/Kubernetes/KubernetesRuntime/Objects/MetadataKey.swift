@@ -27,6 +27,10 @@ enum MetadataKey {
     static let adoptedBy = "etcd-operator.dev/adopted-by"
     /// On such a Service: the fields that were changed, as they were before.
     static let original = "etcd-operator.dev/original"
+    /// On the Secret of an EtcdUser: its name.
+    static let user = "etcd-operator.dev/user"
+    /// On such a Secret: the `spec.rotatePassword` that the password was generated for.
+    static let rotation = "etcd-operator.dev/password-rotation"
     /// On the EtcdCluster, set by a user: comma-separated member IDs.
     static let lostMembers = "etcd-operator.dev/lost-members"
 }

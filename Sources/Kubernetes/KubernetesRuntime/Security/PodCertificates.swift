@@ -42,6 +42,15 @@ package struct PodCertificates: Certificates {
         try await manager.provide(for: member, in: record, at: now)
     }
 
+    package func files(
+        for user: String,
+        held: [String: String],
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> [String: String] {
+        try await manager.files(for: user, held: held, in: record, at: now)
+    }
+
     /// The member's agent has no TLS, although its Pod names the current image.
     private func isStuck(_ member: String) -> Bool {
         let evidence = runtime.agents[member].evidence

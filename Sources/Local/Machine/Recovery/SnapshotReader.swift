@@ -108,6 +108,17 @@ package struct SnapshotReader: SnapshotTools {
         return try await output(of: ["snapshot", "diff", old, new] + options, beside: new)
     }
 
+    /// Returns a file with the output of `snapshot usage` as JSON.
+    package func usage(
+        of path: String,
+        _ options: [String]
+    ) async throws(OperatorError) -> any DiskFile {
+        try await output(
+            of: ["snapshot", "usage", path, "--write-out=json"] + options,
+            beside: path
+        )
+    }
+
     private func output(
         of arguments: [String],
         beside path: String

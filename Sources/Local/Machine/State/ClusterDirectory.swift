@@ -14,6 +14,7 @@ import StateFiles
 ///     underway.json        changes in progress, which the next operator journals after a crash
 ///     pki/                 CertificateDirectory
 ///     passwords            PasswordFile
+///     users/               UserDirectory
 ///     backup/              BackupDirectory
 ///     backup/requests.json the `EtcdBackup`s that spec files declare for it; safe to lose
 ///     restore/             the input of a restore (PreparedRestore)

@@ -32,6 +32,7 @@ final class CatalogSpecs: SpecProvider {
         spec.readError = specs.outOfReach(name)
         spec.warnings = declared.declaration.warnings.map { $0.described(in: declared.file) }
         spec.backupRequests = specs.backups(of: name)
+        spec.users = specs.users(of: name)
         return spec
     }
 

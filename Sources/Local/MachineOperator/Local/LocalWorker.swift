@@ -15,6 +15,7 @@ package struct LocalWorker: Sendable {
     /// - Parameters:
     ///   - trash: Where discarded clusters go.
     ///   - backupWork: If nil, no backup job runs.
+    ///   - userRequests: If nil, no user is managed.
     package init(
         _ directory: ClusterDirectory,
         trash: String,
@@ -27,6 +28,7 @@ package struct LocalWorker: Sendable {
         adoptionBlocker: @escaping @Sendable (String) -> String? = SupervisorCheck.objection,
         ballast: Ballast? = nil,
         backupWork: (any BackupWork)? = nil,
+        userRequests: (any UserRequests)? = nil,
         certificates: (any Certificates)? = nil,
         fleet: Fleet = Fleet(),
         planner: @escaping @Sendable (Observation) -> Plan = Planning.plan,
@@ -73,6 +75,7 @@ package struct LocalWorker: Sendable {
             executor: executor,
             backups: DirectoryBackups(directory: directory),
             backupWork: backupWork,
+            users: userRequests.map { UserPorts(requests: $0, store: directory.users) },
             fleet: fleet,
             planner: planner,
             progress: progress,

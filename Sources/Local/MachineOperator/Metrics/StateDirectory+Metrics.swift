@@ -1,3 +1,4 @@
+import ClusterAPI
 import Controller
 import Logging
 import Machine
@@ -7,11 +8,12 @@ import SystemClock
 extension StateDirectory {
     /// The metrics of a running operator.
     func metrics(_ current: OperatorReport, logger: Logger) throws(OperatorError) -> String {
-        let clusters = try resources { name, error in
+        func warn(_ name: ClusterName, _ error: OperatorError) {
             logger.warning("cannot collect metrics for \(name)", metadata: ["error": "\(error)"])
         }
         return ClusterMetrics.text(
-            of: clusters.map { current.updating($0) },
+            of: try resources(telling: warn).map { current.updating($0) },
+            users: try users(telling: warn),
             rejectedFiles: current.rejections.map { $0.file },
             at: wallNow(),
             isManaged: true

@@ -2,29 +2,33 @@ package import ClusterAPI
 package import Controller
 import YAML
 
-/// The kind and name of a cluster or a backup request.
+/// The kind and name of a cluster, a backup request or a user.
 package struct ObjectReference: Hashable, Sendable, CustomStringConvertible {
-    package let isCluster: Bool
+    private let singular: String
     package let name: ClusterName
 
     package init(cluster name: ClusterName) {
-        isCluster = true
+        singular = EtcdCluster.singular
         self.name = name
     }
 
     /// Nil for a document of another kind, or without a name.
     init?(_ node: Node) {
-        let kind = node["kind"]?.text
-        guard node["apiVersion"]?.text == EtcdCluster.apiVersion,
-            kind == EtcdCluster.kind || kind == EtcdBackup.kind,
+        guard node["apiVersion"]?.text == EtcdCluster.apiVersion, let kind = node["kind"]?.text,
+            [EtcdCluster.kind, EtcdBackup.kind, UserResource.kind].contains(kind),
             let name = node["metadata"]?["name"]?.text
         else { return nil }
         let namespace = node["metadata"]?["namespace"]?.text ?? ClusterName.defaultNamespace
-        isCluster = kind == EtcdCluster.kind
+        singular = kind.lowercased()
         self.name = ClusterName(namespace: namespace, name: name)
     }
 
-    private var singular: String { isCluster ? EtcdCluster.singular : EtcdBackup.singular }
+    package var isCluster: Bool { singular == EtcdCluster.singular }
+
+    /// The name of a file for this object, without its extension.
+    var fileStem: String {
+        isCluster ? name.name : "\(name.name).\(singular.trimmingPrefix("etcd"))"
+    }
 
     /// `etcdcluster.etcd-operator.dev`.
     package var qualifiedKind: String { "\(singular).\(EtcdCluster.group)" }
@@ -42,7 +46,7 @@ package struct Manifest: Sendable {
     package let source: String
     let node: Node
 
-    /// The clusters and backup requests of a file that `SpecFile` accepts.
+    /// The objects of a file that `SpecFile` accepts.
     ///
     /// - Parameter namespace: Given to objects that have none; any other namespace is an error.
     package static func objects(
@@ -65,7 +69,7 @@ package struct Manifest: Sendable {
             found.append(Manifest(reference: reference, source: path, node: node))
         }
         let file = SpecFile(path: path, bytes: bytes)
-        guard found.count == file.declarations.count + file.backups.count else {
+        guard found.count == file.declarations.count + file.backups.count + file.users.count else {
             throw OperatorError(
                 .refused,
                 "cannot separate the objects in this file",
@@ -88,9 +92,15 @@ package struct Manifest: Sendable {
             return path
         }
         let isPipe = source == "/dev/stdin" || source.hasPrefix("/dev/fd/")
-        let before = SpecFile(node, at: isPipe ? "-" : source).clusters.first
-        let after = SpecFile(node, at: file).clusters.first
-        return node.relocated(from: before?.tree, to: after?.tree, keeping: inUse)
+        func tree(at path: String) -> FieldTree? {
+            let read = SpecFile(node, at: path)
+            return read.clusters.first?.tree ?? read.users.first?.tree
+        }
+        return node.relocated(
+            from: tree(at: isPipe ? "-" : source),
+            to: tree(at: file),
+            keeping: inUse
+        )
     }
 }
 

@@ -72,6 +72,8 @@ package struct SpecCatalog: Sendable {
     struct Declarations: Hashable {
         let clusters: [Declared]
         let backups: Set<EtcdBackup>
+        let users: [UserResource]
+        let knowsAllUsers: Bool
         let problems: [String]
         let notes: [String]
         let missing: [ClusterName]
@@ -81,6 +83,8 @@ package struct SpecCatalog: Sendable {
         Declarations(
             clusters: clusters,
             backups: Set(files.values.flatMap(\.backups)),
+            users: allUsers,
+            knowsAllUsers: knowsAllUsers,
             problems: problems,
             notes: notes,
             missing: missingNames
@@ -91,6 +95,32 @@ package struct SpecCatalog: Sendable {
     package func backups(of cluster: ClusterName) -> [EtcdBackup] {
         files.values.flatMap(\.backups).filter { $0.cluster == cluster }
             .sorted { $0.metadata.name < $1.metadata.name }
+    }
+
+    private var allUsers: [UserResource] { files.keys.sorted().flatMap { files[$0]?.users ?? [] } }
+
+    /// A file that is broken or out of reach may declare more.
+    private var knowsAllUsers: Bool {
+        let isBroken = files.values.contains {
+            !$0.errors.isEmpty && !($0.isUnrelated && mayBeUnrelated($0.path))
+        }
+        return !isBroken && !isSettling && closed.isEmpty && unreadable.isEmpty
+    }
+
+    /// Incomplete while the cluster's own declaration is missing, as its files may just be lost.
+    package func users(of cluster: ClusterName) -> DeclaredUsers {
+        let all = allUsers
+        let doubled = SpecFile.doubled(all)
+        var own: [String: UserResource] = [:]
+        for user in all where user.cluster == cluster {
+            own[user.name] = user
+            guard doubled.contains(user.metadata.clusterName) else { continue }
+            own[user.name]?.rejection = "several files declare this user"
+        }
+        return DeclaredUsers(
+            Array(own.values),
+            isComplete: knowsAllUsers && vanishedAt[cluster] == nil
+        )
     }
 
     /// Takes one look at all files. A folder that could not be listed is named in `unreadable`;
@@ -210,6 +240,12 @@ package struct SpecCatalog: Sendable {
             problems += file.backups.filter { declared[$0.cluster] == nil }.map { backup in
                 "\(file.path): warning: backup \(backup.metadata.name) refers to cluster "
                     + "\(backup.cluster), which no file declares"
+            }
+        }
+        for file in files.keys.sorted().compactMap({ files[$0] }) {
+            problems += file.users.filter { declared[$0.cluster] == nil }.map { user in
+                "\(file.path): warning: user \(user.name) refers to cluster \(user.cluster), which "
+                    + "no file declares"
             }
         }
         for (name, old) in declared where claims[name] == nil {

@@ -13,9 +13,10 @@ package struct SpecChanges {
     package struct Applied: Sendable {
         package let manifest: Manifest
         package let file: String
-        /// Exactly one of the two is set.
+        /// Exactly one of the three is set.
         package let declaration: Declaration?
         package let backup: EtcdBackup?
+        package let user: UserResource?
         package let wasDeclared: Bool
         package let isEdited: Bool
         /// Fields below `spec` that the manifest omits and that were kept.
@@ -105,7 +106,9 @@ package struct SpecChanges {
                 remedy: kept.isEmpty ? "" : "to remove the existing \(fields), set it to null"
             )
         }
-        let isSame = current == after.effectiveCluster(known) && before?.backups == after.backups
+        let isSame =
+            current == after.effectiveCluster(known) && before?.backups == after.backups
+            && before?.users == after.users
         if !isSame {
             if old == nil { text.append(object) } else { text.replace(reference, with: object) }
             texts[path] = text
@@ -117,6 +120,7 @@ package struct SpecChanges {
             file: path,
             declaration: after.declarations.first,
             backup: after.backups.first,
+            user: after.users.first,
             wasDeclared: old != nil,
             isEdited: !isSame,
             keptFields: kept
@@ -187,7 +191,7 @@ package struct SpecChanges {
         let name = reference.name
         var stem = "\(folder)/"
         if name.namespace != ClusterName.defaultNamespace { stem += "\(name.namespace)." }
-        stem += reference.isCluster ? name.name : "\(name.name).backup"
+        stem += reference.fileStem
         var path = "\(stem).yaml"
         var number = 1
         while texts[path] != nil || unreadable[path] != nil {

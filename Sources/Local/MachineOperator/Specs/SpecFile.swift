@@ -5,13 +5,14 @@ package import Planning
 import SystemClock
 import YAML
 
-/// What one file of specs says: its clusters and backups, or why it is not accepted.
+/// What one file of specs says: its clusters, backups and users, or why it is not accepted.
 package struct SpecFile: Hashable, Sendable {
     package let path: String
     /// Empty when there is any error: a file is accepted as a whole or not at all.
     package let declarations: [Declaration]
     /// The same.
     package let backups: [EtcdBackup]
+    package let users: [UserResource]
     /// With file, line and column, one for each mistake.
     package let errors: [String]
     package let warnings: [String]
@@ -29,6 +30,7 @@ package struct SpecFile: Hashable, Sendable {
         let folder = absolutePath(path).parent
         var declarations: [Declaration] = []
         var backups: [EtcdBackup] = []
+        var users: [UserResource] = []
         var errors: [String] = []
         var warnings: [String] = []
         var skipped: [String] = []
@@ -54,6 +56,10 @@ package struct SpecFile: Hashable, Sendable {
                     skipped.append("\(path): warning: skipped a kustomization")
                 } else if tree["kind"]?.value == .string(EtcdBackup.kind) {
                     if let backup: EtcdBackup = read(tree) { backups.append(backup) }
+                } else if tree["kind"]?.value == .string(UserResource.kind) {
+                    guard let user: UserResource = read(tree) else { continue }
+                    errors += user.problems(on: runtime).map { $0.described(in: path) }
+                    users.append(user)
                 } else if let cluster: EtcdCluster = read(tree) {
                     let problems = cluster.problems(on: runtime, source: tree)
                     errors += problems.map { $0.described(in: path) }
@@ -75,6 +81,10 @@ package struct SpecFile: Hashable, Sendable {
         for name in SpecFile.doubled(backups) {
             errors.append("\(path): error: backup \(name) is declared twice in this file")
         }
+        for name in SpecFile.doubled(users) {
+            errors.append("\(path): error: user \(name) is declared twice in this file")
+        }
+        self.users = errors.isEmpty ? users : []
         self.declarations = errors.isEmpty ? declarations : []
         self.backups = errors.isEmpty ? backups : []
         self.errors = errors
@@ -105,7 +115,7 @@ package struct SpecFile: Hashable, Sendable {
         return declaration.flatMap { try? $0.cluster(for: record) }
     }
 
-    private static func doubled(_ resources: [some Resource]) -> [ClusterName] {
+    static func doubled(_ resources: [some Resource]) -> [ClusterName] {
         let names = resources.map(\.metadata.clusterName)
         return Set(names).sorted().filter { name in names.count { $0 == name } > 1 }
     }

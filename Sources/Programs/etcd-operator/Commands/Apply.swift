@@ -88,7 +88,8 @@ struct Apply: AsyncParsableCommand {
                 let problems = try await preview.problems(of: declaration)
                 errors += problems.map { "\(prefix): \($0.path): \($0.message)" }
             }
-            if let name = object.backup?.cluster, !changes.declares(ObjectReference(cluster: name))
+            if let name = object.backup?.cluster ?? object.user?.cluster,
+                !changes.declares(ObjectReference(cluster: name))
             {
                 errors.append("\(prefix): no spec file declares cluster \(name)")
             }
@@ -121,7 +122,7 @@ struct Apply: AsyncParsableCommand {
         async throws
     {
         let reference = object.manifest.reference
-        let name = object.backup?.cluster ?? reference.name
+        let name = object.backup?.cluster ?? object.user?.cluster ?? reference.name
         try await directory.waitForOperator(to: "accept \(object.file)") { report, specs in
             func concerns(_ rejection: SpecRejection) -> Bool {
                 guard let cluster = rejection.cluster else { return rejection.file == object.file }
@@ -150,6 +151,13 @@ struct Apply: AsyncParsableCommand {
             // Requests are recorded only once their cluster exists.
             guard try cluster.record() != nil else { return true }
             return try cluster.backupRequests().contains { $0.metadata == backup.metadata }
+        }
+        if let user = object.user {
+            let cluster = directory.cluster(user.cluster)
+            guard try cluster.record() != nil else { return true }
+            return try cluster.users.resources().contains {
+                $0.name == user.name && $0.spec == user.spec
+            }
         }
         guard let declaration = object.declaration else { return false }
         let cluster = directory.cluster(declaration.name)

@@ -32,7 +32,7 @@ struct BackupCommands: ParsableCommand {
             BackupCreate.self, BackupList.self, BackupDescribe.self, BackupVerify.self,
             BackupExport.self, BackupCat.self, BackupDiff.self, BackupDelete.self,
             BackupPrepare.self, BackupLook.self,
-            BackupFollow.self,
+            BackupFollow.self, BackupRewind.self,
         ]
     )
 }
@@ -372,6 +372,26 @@ struct BackupPrepare: AsyncParsableCommand {
         let name = namespace.name(cluster)
         if urlOfSpec { wanted.url = try root.resource(name).spec.restore?.url }
         try await RestoreJob(of: name, in: root, memberBinary: memberBinary).run(wanted)
+    }
+}
+
+struct BackupRewind: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rewind",
+        abstract: "Put the keys of an EtcdUser back (internal).",
+        shouldDisplay: false
+    )
+
+    @Argument var cluster: String
+    @Option var order: String
+    @Option var memberBinary: String?
+    @OptionGroup var namespace: NamespaceOptions
+    @OptionGroup var state: StateOptions
+
+    func run() async throws {
+        let order = try JSON.decode(RewindOrder.self, from: Array(order.utf8))
+        let directory = try state.open().cluster(namespace.name(cluster))
+        try await RewindJob(of: directory, order, memberBinary: memberBinary).run()
     }
 }
 

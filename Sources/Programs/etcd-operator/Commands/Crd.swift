@@ -5,11 +5,11 @@ struct Crd: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Print the CustomResourceDefinitions for Kubernetes.",
         discussion: """
-            Prints the definitions of EtcdCluster and EtcdBackup for Kubernetes 1.29 and later. \
-            They are generated from the schema that `validate` and `explain` use.
+            Prints the definitions of EtcdCluster, EtcdBackup and EtcdUser for Kubernetes 1.29 and \
+            later. They are generated from the schema that `validate` and `explain` use.
 
             EXAMPLES
-              # Install both definitions
+              # Install all definitions
               etcd-operator crd | kubectl apply --server-side -f -
 
               # Print one definition
@@ -24,7 +24,7 @@ struct Crd: ParsableCommand {
         case yaml, json
     }
 
-    @Argument(help: "Print only this kind. Default: both kinds.")
+    @Argument(help: "Print only this kind. Default: all kinds.")
     var kind: ResourceKind?
 
     @Option(name: [.customShort("o"), .customLong("output")], help: "Output format.")
@@ -35,6 +35,7 @@ struct Crd: ParsableCommand {
             switch kind {
             case .etcdCluster: CustomResourceDefinition<EtcdCluster>().tree
             case .etcdBackup: CustomResourceDefinition<EtcdBackup>().tree
+            case .etcdUser: CustomResourceDefinition<UserResource>().tree
             }
         }
         switch format {

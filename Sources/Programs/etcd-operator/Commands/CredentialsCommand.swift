@@ -17,6 +17,8 @@ struct CredentialsCommand: AsyncParsableCommand {
             If spec.auth.enabled is true, also writes root-password. Use it to create the \
             applications' users, and keep it from the applications.
 
+            With --user, writes that EtcdUser's certificate, username, password and endpoints.
+
             Run it again after a renewal, and in each stage of a CA rotation.
 
             EXAMPLES
@@ -34,6 +36,12 @@ struct CredentialsCommand: AsyncParsableCommand {
         let directory = try state.open()
         let resource = try directory.resource(name)
         let cluster = directory.cluster(name)
+        if let user = options.user {
+            let declared = try cluster.users.resources().first { $0.name == user }
+            return try options.write(of: declared, in: name) {
+                try cluster.users.credentials(of: $0)?.files ?? [:]
+            }
+        }
         guard try cluster.record()?.usesTLS ?? (resource.spec.tls.mode != .disabled) else {
             throw CommandFailure(
                 .unsafe,

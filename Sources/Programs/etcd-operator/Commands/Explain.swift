@@ -35,6 +35,7 @@ struct Explain: ParsableCommand {
         switch kind ?? .etcdCluster {
         case .etcdCluster: try explain(path, of: EtcdCluster.self)
         case .etcdBackup: try explain(path, of: EtcdBackup.self)
+        case .etcdUser: try explain(path, of: UserResource.self)
         }
     }
 

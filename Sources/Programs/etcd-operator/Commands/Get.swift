@@ -11,7 +11,8 @@ struct Get: AsyncParsableCommand {
 
               etcdclusters (ec)  clusters
               etcdbackups (eb)   the EtcdBackup resources declared in spec files
-              all                both of the above
+              etcdusers (eu)     declared users
+              all                the three above
               members            the members of clusters
               backups            the full backups in the clusters' backup stores
               events (ev)        the events of clusters
@@ -67,6 +68,7 @@ struct Get: AsyncParsableCommand {
         switch queries[0].kind {
         case .clusters: try await watch(EtcdCluster.self, queries[0], directory)
         case .etcdBackups: try await watch(EtcdBackup.self, queries[0], directory)
+        case .etcdUsers: try await watch(UserResource.self, queries[0], directory)
         case .members: try await watch(MemberRow.self, queries[0], directory)
         case .events:
             let listing = EventListing(directory: directory, filter: filter)
@@ -91,6 +93,8 @@ struct Get: AsyncParsableCommand {
                 listing.add(try EtcdCluster.list(filter, in: directory, presence), allNamespaces)
             case .etcdBackups:
                 listing.add(try EtcdBackup.list(filter, in: directory, presence), allNamespaces)
+            case .etcdUsers:
+                listing.add(try UserResource.list(filter, in: directory, presence), allNamespaces)
             case .members:
                 listing.add(try MemberRow.list(filter, in: directory, presence), allNamespaces)
             case .backups:

@@ -30,6 +30,9 @@ struct Metrics: ParsableCommand {
         let presence = OperatorPresence(directory, asking: true)
         let text = ClusterMetrics.text(
             of: try directory.resources(presence),
+            users: try UserResource.all(in: directory, presence) {
+                CommandFailure($1).tell(about: $0)
+            },
             rejectedFiles: presence.rejections.map { $0.file },
             at: wallNow(),
             isManaged: presence.state == .working

@@ -368,11 +368,21 @@ struct Restore: AsyncParsableCommand {
         let line = StatusLine()
         defer { line.end() }
         let keys = try await withFolder { folder in
-            try await PrefixRestore(of: cluster, to: past, prefix: prefix, in: folder) {
-                line.show($0)
-            }
+            try await PrefixRestore(
+                of: cluster,
+                to: past,
+                spans: [KeySpan(prefix: Array(prefix.utf8))],
+                scope: "had prefix \(prefix)",
+                in: folder
+            ) { line.show($0) }
         }
         guard options.plan else {
+            if let backup = try await keys.backUp(tell: { line.show($0) }) {
+                line.end()
+                Terminal.standardError.write(
+                    "note: to undo this, run it again with --to \(backup)\n"
+                )
+            }
             lastWord.withLock {
                 $0 = "interrupted: some keys are not restored yet; rerun the command to finish"
             }

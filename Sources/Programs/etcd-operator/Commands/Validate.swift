@@ -154,7 +154,10 @@ private struct Verdict {
         }
         guard file.errors.isEmpty, refusals.isEmpty else { return }
         let backups = file.backups.map { "backup \($0.metadata.clusterName)" }
-        let names = (file.clusters.map(\.name.description) + backups).joined(separator: ", ")
+        let users = file.users.map { "user \($0.metadata.clusterName)" }
+        let names = (file.clusters.map(\.name.description) + backups + users).joined(
+            separator: ", "
+        )
         let what = names.isEmpty ? "declares nothing" : names
         Terminal.standardOutput.write("\(file.path): ok, \(what)\n")
     }

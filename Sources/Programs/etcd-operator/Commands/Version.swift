@@ -17,7 +17,8 @@ struct Version: ParsableCommand {
 
     func run() {
         print("etcd-operator \(Version.current)")
-        print("resources     \(EtcdCluster.apiVersion) \(EtcdCluster.kind), \(EtcdBackup.kind)")
+        let kinds = [EtcdCluster.kind, EtcdBackup.kind, UserResource.kind].joined(separator: ", ")
+        print("resources     \(EtcdCluster.apiVersion) \(kinds)")
         print("commit        \(buildCommit())")
     }
 }

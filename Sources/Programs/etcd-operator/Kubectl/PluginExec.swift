@@ -3,6 +3,8 @@ import ClusterAPI
 import EtcdAdmin
 import EtcdClient
 import Glibc
+import KubernetesAPI
+import KubernetesRuntime
 import Machine
 import TLS
 
@@ -101,6 +103,13 @@ struct PluginCredentials: ParsableCommand {
 
     func run() throws {
         let served = try ServedCluster(options.words, kubectl)
+        if let user = options.user {
+            let object = try kubectl.get("\(UserResource.plural).\(UserResource.group)", user)
+            let declared = object.isNull ? nil : UserResource(served: object)
+            return try options.write(of: declared, in: served.name) {
+                try kubectl.secret($0.secretName)
+            }
+        }
         let spec = try served.resource().spec
         guard spec.tls.isEnabled else {
             throw CommandFailure(

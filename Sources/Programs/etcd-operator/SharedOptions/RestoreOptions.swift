@@ -36,8 +36,8 @@ struct RestoreOptions: ParsableArguments {
 
     @Option(
         help: """
-            Restore only the keys with this prefix, without downtime. Requires --time, --revision, \
-            or --to with a backup name.
+            Restore only the keys with this prefix, without downtime and after a backup. Requires \
+            --time, --revision, or --to with a backup name.
             """
     )
     var onlyPrefix: String?

@@ -1,0 +1,69 @@
+package import ClusterAPI
+package import Planning
+
+/// The requests to etcd that declared users need. Each is sent as the operator.
+package protocol UserRequests: Sendable {
+    /// Changes with every user, role and permission; nil before etcd 3.5.
+    func authRevision(at url: String) async throws(MemberError) -> UInt64?
+
+    /// The users for whom the operator has made a role.
+    func managedUsers(at url: String) async throws(MemberError) -> [String]
+
+    /// - Parameter password: Nil to leave it unconfirmed.
+    func observe(
+        user: String,
+        password: String?,
+        at url: String
+    ) async throws(MemberError) -> UserObservation
+
+    func perform(_ change: UserChange, on user: Account, at url: String) async throws(MemberError)
+
+    /// Reads the tally's keys slowly enough not to disturb clients.
+    func measure(_ tally: UsageTally, at url: String) async throws(MemberError) -> UsageTally
+}
+
+/// Everything that an application needs to connect.
+package struct UserCredentials: Hashable, Sendable, Codable, CustomReflectable {
+    /// By the names that they have in the Secret.
+    package var files: [String: String] = [:]
+    /// The `spec.rotatePassword` that the password was generated for.
+    package var rotation: String?
+
+    package init(files: [String: String] = [:], rotation: String? = nil) {
+        self.files = files
+        self.rotation = rotation
+    }
+
+    package var customMirror: Mirror { Mirror(self, children: [:]) }
+}
+
+/// Keeps the credentials and statuses of one cluster's declared users.
+package protocol UserStore: Sendable {
+    /// The URLs at which applications reach the cluster.
+    func endpoints(of record: ClusterRecord) -> [String]
+
+    /// The text of `spec.password`.
+    func password(of user: UserResource) async throws(OperatorError) -> String
+
+    /// Nil only if there certainly are none.
+    func credentials(of user: UserResource) async throws(OperatorError) -> UserCredentials?
+
+    func save(_ credentials: UserCredentials, of user: UserResource) async throws(OperatorError)
+
+    /// Called for a user that was deleted from etcd.
+    func removeCredentials(of user: String) async throws(OperatorError)
+
+    /// - Parameter users: All of the cluster's, with their statuses.
+    func publish(_ users: [UserResource]) async throws(OperatorError)
+}
+
+/// What a worker needs to manage declared users.
+package struct UserPorts: Sendable {
+    let requests: any UserRequests
+    let store: any UserStore
+
+    package init(requests: any UserRequests, store: any UserStore) {
+        self.requests = requests
+        self.store = store
+    }
+}

@@ -1,0 +1,208 @@
+import ClusterAPI
+import Logging
+import Planning
+
+/// What a worker knows of its cluster's declared users.
+struct UserState {
+    /// A change of any of these makes a pass due at once.
+    struct Inputs: Equatable {
+        let users: [UserResource]
+        let isComplete: Bool
+        let clusterID: String
+        let isEnabled: Bool?
+        let certificates: CertificateObservation?
+        let endpoints: [String]
+    }
+
+    let ports: UserPorts
+    /// Nil while a pass is using it.
+    var reconciler: UserReconciler?
+    /// What the last pass began with, and when the next is due regardless.
+    var last: (inputs: Inputs, nextAt: Duration)?
+    /// The result of that pass for each declaration.
+    var results: [String: (spec: UserResource.Spec, problem: UserReconciler.Problem?)] = [:]
+    var statuses: [String: UserStatus] = [:]
+    var isMeasuring = false
+    /// What each user's last measurement covered, and when the next is due.
+    var measured: [String: (permissions: [Permission], nextAt: Duration)] = [:]
+    var published: [UserResource]?
+}
+
+/// Users are reconciled and measured in the background, so that many of them delay no healing.
+extension ClusterWorker {
+    /// Bounds how long drift lasts, and how soon a changed password source is noticed.
+    private static let passInterval = Duration.seconds(30)
+    private static let usageInterval = Duration.seconds(300)
+
+    func manageUsers(_ seen: Observation) async {
+        guard userState != nil else { return }
+        let obstacle = seen.obstacleToUsers
+        if obstacle == nil, case .read(let record) = seen.record {
+            let voters = seen.healthyVoters(record).map(\.clientURL)
+            // The first is the leader.
+            if let first = voters.first, let last = voters.last {
+                startUserPass(seen, record, at: first)
+                startMeasuring(seen.users.valid, at: last)
+            }
+        }
+        await publishUsers(seen, obstacle: obstacle)
+    }
+
+    private func startUserPass(_ seen: Observation, _ record: ClusterRecord, at url: String) {
+        guard let state = userState, let idle = state.reconciler else { return }
+        let inputs = UserState.Inputs(
+            users: seen.users.all.map(\.withoutStatus),
+            isComplete: seen.users.isComplete,
+            clusterID: record.clusterID,
+            isEnabled: seen.auth?.isEnabled,
+            certificates: seen.certificates,
+            endpoints: state.ports.store.endpoints(of: record)
+        )
+        if let last = state.last, last.inputs == inputs, seen.now.monotonic < last.nextAt { return }
+        userState?.reconciler = nil
+        background {
+            var reconciler = idle
+            await reconciler.reconcile(seen, record, at: url)
+            await self.userPassEnded(reconciler, inputs)
+        }
+    }
+
+    private func userPassEnded(_ finished: UserReconciler, _ inputs: UserState.Inputs) async {
+        var reconciler = finished
+        reconciler.messages = []
+        let idle: Duration = inputs.users.isEmpty ? .seconds(86_400) : Self.passInterval
+        let delay: Duration = reconciler.isUnfinished ? .seconds(3) : idle
+        userState?.last = (inputs, clocks.monotonicNow() + delay)
+        let results = inputs.users.map { ($0.name, ($0.spec, reconciler.problems[$0.name])) }
+        userState?.results = Dictionary(uniqueKeysWithValues: results)
+        userState?.reconciler = reconciler
+        for message in finished.messages {
+            await reporter.emitOrLog(.normal, .userChanged, message)
+        }
+        if !inputs.users.isEmpty { trigger() }
+    }
+
+    /// When the users next need a reconcile, if that is soon.
+    var usersDueIn: Duration? {
+        guard userState?.reconciler?.isUnfinished == true else { return nil }
+        return .seconds(3)
+    }
+
+    // MARK: - Usage
+
+    private func startMeasuring(_ users: [UserResource], at url: String) {
+        let now = clocks.monotonicNow()
+        guard let state = userState, !state.isMeasuring else { return }
+        let due = users.filter { user in
+            guard let last = state.measured[user.name] else { return true }
+            return last.permissions != user.spec.writable || now >= last.nextAt
+        }
+        if due.isEmpty { return }
+        userState?.isMeasuring = true
+        background { [requests = state.ports.requests, clocks, logger] in
+            var usages: [String: UserStatus.Usage] = [:]
+            for user in due {
+                do throws(MemberError) {
+                    let tally = UsageTally(of: user, at: clocks.wallNow())
+                    usages[user.name] = try await requests.measure(tally, at: url).usage
+                } catch {
+                    let metadata: Logger.Metadata = ["user": "\(user.name)", "error": "\(error)"]
+                    logger.warning("cannot measure a user's keys", metadata: metadata)
+                }
+            }
+            await self.measuringEnded(due, usages, took: clocks.monotonicNow() - now)
+        }
+    }
+
+    private func measuringEnded(
+        _ users: [UserResource],
+        _ usages: [String: UserStatus.Usage],
+        took: Duration
+    ) {
+        let now = clocks.monotonicNow()
+        for user in users {
+            let usage = usages[user.name]
+            let delay = usage == nil ? Self.passInterval : max(Self.usageInterval, took * 10)
+            userState?.measured[user.name] = (user.spec.writable, now + delay)
+            if let usage { userState?.statuses[user.name]?.usage = usage }
+        }
+        userState?.isMeasuring = false
+        trigger()
+    }
+
+    // MARK: - Status
+
+    private func publishUsers(_ seen: Observation, obstacle: UserReconciler.Problem?) async {
+        guard let state = userState else { return }
+        let users = seen.users.all.map { declared in
+            var user = declared
+            var status = state.statuses[user.name] ?? user.status ?? UserStatus()
+            status.restore = seen.rewindStatus(of: user)
+            let result = state.results[user.name].flatMap { $0.spec == user.spec ? $0 : nil }
+            let rejection = user.rejection.map { (Reason.specRejected, $0) }
+            if let problem = rejection ?? obstacle {
+                status.update(for: user, problem, at: seen.now.wall)
+            } else if let result {
+                status.update(for: user, result.problem, at: seen.now.wall)
+            } else if state.results[user.name] != nil {
+                let problem = (Reason.authenticationPending, "applying the changed spec")
+                status.update(for: user, problem, at: seen.now.wall)
+            }
+            user.status = status
+            return user
+        }
+        userState?.statuses = Dictionary(
+            uniqueKeysWithValues: users.map { ($0.name, $0.status ?? UserStatus()) }
+        )
+        // A cluster that was never created must leave no trace (safety rule 11).
+        guard case .read = seen.record, users != state.published else { return }
+        do throws(OperatorError) {
+            try await state.ports.store.publish(users)
+            userState?.published = users
+        } catch {
+            logger.warning("cannot write the users' statuses", metadata: ["error": "\(error)"])
+        }
+    }
+}
+
+extension Observation {
+    /// Why no user can be changed now.
+    fileprivate var obstacleToUsers: UserReconciler.Problem? {
+        if spec.paused { return (.paused, "the cluster's spec.paused is true") }
+        guard case .read(let record) = record, record.phase == .bootstrapped,
+            record.recovery == nil, VoterSet(self).hasQuorum
+        else { return (.notServing, "the cluster is not serving") }
+        if let adoption = record.adoption, adoption.stage != .complete {
+            return (.adopting, "users are left alone until the adoption is complete")
+        }
+        // A password must not cross the network before the TLS that the spec wants.
+        guard record.mayUsePasswords else { return (.authenticationPending, "waiting for TLS") }
+        return nil
+    }
+}
+
+extension UserResource {
+    fileprivate var withoutStatus: UserResource {
+        var user = self
+        user.status = nil
+        return user
+    }
+}
+
+extension UserStatus {
+    fileprivate mutating func update(
+        for user: UserResource,
+        _ problem: UserReconciler.Problem?,
+        at now: Timestamp
+    ) {
+        observedGeneration = user.metadata.generation
+        var problem = problem
+        if problem == nil, let restore, restore.id == user.spec.restore?.id {
+            let message = "rewind \(restore.id): \(restore.message)"
+            if restore.phase == .pending { problem = (.rewinding, message) }
+            if restore.phase == .failed { problem = (.rewindFailed, message) }
+        }
+        let (reason, message) = problem ?? (.asSpecified, "")
+        setReady(problem == nil, reason: reason.rawValue, message, at: now)
+    }
+}

@@ -1,0 +1,44 @@
+import ClusterAPI
+import Planning
+
+/// Brings one user's stored credentials up to date.
+struct CredentialsWriter: Sendable {
+    let store: any UserStore
+    let certificates: (any Certificates)?
+
+    /// Returns the password once it is stored, so that etcd never has one that is lost.
+    func update(
+        _ user: UserResource,
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> String {
+        let held = try await store.credentials(of: user)
+        var wanted = UserCredentials(rotation: user.spec.rotatePassword ?? held?.rotation)
+        if record.usesTLS, let certificates {
+            wanted.files = try await certificates.files(
+                for: user.name,
+                held: held?.files ?? [:],
+                in: record,
+                at: now
+            )
+        }
+        let password: String
+        if user.spec.password != .init() {
+            password = try Account.password(
+                in: try await store.password(of: user),
+                field: "spec.password"
+            )
+        } else if let kept = held?.files["password"], !kept.isEmpty,
+            held?.rotation == wanted.rotation
+        {
+            password = kept
+        } else {
+            password = Account.newPassword()
+        }
+        wanted.files["username"] = user.name
+        wanted.files["password"] = password
+        wanted.files["endpoints"] = store.endpoints(of: record).joined(separator: ",")
+        if wanted != held { try await store.save(wanted, of: user) }
+        return password
+    }
+}

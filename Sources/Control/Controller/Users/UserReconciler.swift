@@ -1,0 +1,181 @@
+import ClusterAPI
+import Planning
+
+/// Makes a cluster's users as they are declared. It remembers what it has checked, because each
+/// request is a log entry and each login a bcrypt hash.
+struct UserReconciler: Sendable {
+    typealias Problem = (reason: Reason, message: String)
+
+    /// A change of any of these makes all users due for a check.
+    private struct Baseline: Equatable {
+        let clusterID: String
+        let revision: UInt64?
+        let isEnabled: Bool
+    }
+
+    private struct Checked: Equatable {
+        let permissions: [Permission]
+        let password: String
+    }
+
+    /// A file that an editor replaces is absent for a moment.
+    private static let deletionDelay = Duration.seconds(3)
+    /// For etcd 3.4, which does not say whether anything has changed.
+    private static let blindInterval = Duration.seconds(300)
+
+    private let ports: UserPorts
+    private let writer: CredentialsWriter
+    private let clocks: Clocks
+    private var baseline: (value: Baseline, at: Duration)?
+    private var checked: [String: Checked] = [:]
+    /// The passwords that were set while no login could confirm them.
+    private var assumed: [String: String] = [:]
+    /// The users that were declared in the last pass, and those that have vanished since.
+    private var vanishedAt: [String: Duration?] = [:]
+    private var hasSwept = false
+
+    /// By user. One that is absent is as declared.
+    private(set) var problems: [String: Problem] = [:]
+    /// For events; the caller empties it.
+    var messages: [String] = []
+    /// Something is left that needs no new input.
+    private(set) var isUnfinished = false
+
+    init(_ ports: UserPorts, certificates: (any Certificates)?, clocks: Clocks) {
+        self.ports = ports
+        self.clocks = clocks
+        writer = CredentialsWriter(store: ports.store, certificates: certificates)
+    }
+
+    mutating func reconcile(_ seen: Observation, _ record: ClusterRecord, at url: String) async {
+        (problems, isUnfinished) = ([:], false)
+        noteDeclarations(seen.users)
+        let isEnabled = seen.auth?.isEnabled == true
+        do throws(MemberError) {
+            try await renewBaseline(seen, record, isEnabled: isEnabled, at: url)
+            try await sweep(seen.users, at: url)
+        } catch {
+            // A cluster without declared users may well deny the operator this.
+            isUnfinished = !vanishedAt.isEmpty || error.kind != .refused
+            for user in seen.users.valid { problems[user.name] = (.stepFailed, error.description) }
+            return
+        }
+        for user in seen.users.valid {
+            problems[user.name] = await reconcile(user, record, isEnabled: isEnabled, at: url)
+        }
+    }
+
+    private mutating func noteDeclarations(_ users: DeclaredUsers) {
+        let now = clocks.monotonicNow()
+        for (name, since) in vanishedAt where since == nil { vanishedAt[name] = now }
+        for user in users.all { vanishedAt[user.name] = .some(nil) }
+        if vanishedAt.values.contains(where: { $0 != nil }) { hasSwept = false }
+    }
+
+    private mutating func renewBaseline(
+        _ seen: Observation,
+        _ record: ClusterRecord,
+        isEnabled: Bool,
+        at url: String
+    ) async throws(MemberError) {
+        let revision = seen.users.all.isEmpty ? nil : try await ports.requests.authRevision(at: url)
+        let current = Baseline(
+            clusterID: record.clusterID,
+            revision: revision,
+            isEnabled: isEnabled
+        )
+        let now = clocks.monotonicNow()
+        if let baseline, baseline.value == current,
+            revision != nil || seen.users.all.isEmpty || now - baseline.at < Self.blindInterval
+        {
+            return
+        }
+        if baseline?.value.clusterID != record.clusterID { assumed = [:] }
+        (baseline, checked, hasSwept) = ((current, now), [:], false)
+    }
+
+    /// Deletes the operator's users that nothing declares.
+    private mutating func sweep(_ users: DeclaredUsers, at url: String) async throws(MemberError) {
+        guard users.isComplete, !hasSwept else { return }
+        let now = clocks.monotonicNow()
+        let due = vanishedAt.compactMapValues { $0 }.filter { now - $0.value >= Self.deletionDelay }
+        let kept = Set(vanishedAt.keys).subtracting(due.keys)
+        for name in try await ports.requests.managedUsers(at: url) where !kept.contains(name) {
+            let found = try await ports.requests.observe(user: name, password: nil, at: url)
+            for change in found.changes(toRemove: name) {
+                try await ports.requests.perform(
+                    change,
+                    on: Account(name: name, password: ""),
+                    at: url
+                )
+            }
+            messages.append("deleted user \(name), which is not declared; its keys are kept")
+            do throws(OperatorError) {
+                try await ports.store.removeCredentials(of: name)
+            } catch {
+                messages.append("cannot remove the credentials of \(name): \(error)")
+            }
+        }
+        for name in due.keys { (vanishedAt[name], checked[name], assumed[name]) = (nil, nil, nil) }
+        hasSwept = kept.count == users.all.count
+        isUnfinished = !hasSwept
+    }
+
+    private mutating func reconcile(
+        _ user: UserResource,
+        _ record: ClusterRecord,
+        isEnabled: Bool,
+        at url: String
+    ) async -> Problem? {
+        do {
+            // No certificate may be issued in the name of a user who is not the operator's.
+            if checked[user.name] == nil {
+                let found = try await ports.requests.observe(
+                    user: user.name,
+                    password: nil,
+                    at: url
+                )
+                if let conflict = found.conflict(over: user.name) {
+                    return (.userConflict, conflict)
+                }
+            }
+            let password = try await writer.update(user, in: record, at: clocks.wallNow())
+            let wanted = Checked(permissions: user.spec.permissions, password: password)
+            if checked[user.name] != wanted {
+                try await apply(user, password: password, isEnabled: isEnabled, at: url)
+                checked[user.name] = wanted
+            }
+        } catch {
+            isUnfinished = true
+            return (.stepFailed, "\(error)")
+        }
+        guard isEnabled else {
+            let message = "the permissions are not enforced; set the cluster's spec.auth.enabled"
+            return (.authenticationDisabled, message)
+        }
+        return nil
+    }
+
+    private mutating func apply(
+        _ user: UserResource,
+        password: String,
+        isEnabled: Bool,
+        at url: String
+    ) async throws(MemberError) {
+        let name = user.name
+        let login = isEnabled ? password : nil
+        var found = try await ports.requests.observe(user: name, password: login, at: url)
+        if !isEnabled, assumed[name] == password { found.password = .accepted }
+        let changes = found.changes(toward: user)
+        for change in changes {
+            try await ports.requests.perform(
+                change,
+                on: Account(name: name, password: password),
+                at: url
+            )
+        }
+        assumed[name] = password
+        if changes.isEmpty { return }
+        messages.append("\(found.roles == nil ? "created" : "updated") user \(name) as declared")
+    }
+}

@@ -1,0 +1,137 @@
+package import ClusterAPI
+
+/// The EtcdUsers that name one cluster.
+package struct DeclaredUsers: Hashable, Sendable {
+    /// Sorted by name.
+    package var all: [UserResource] = []
+    /// False while some declarations may be unknown. No user is deleted then.
+    package var isComplete = false
+
+    package init() {}
+
+    package init(_ all: [UserResource], isComplete: Bool) {
+        self.all = all.sorted { $0.name < $1.name }
+        self.isComplete = isComplete
+    }
+
+    package var valid: [UserResource] { all.filter { $0.rejection == nil } }
+}
+
+/// A permission as etcd has it.
+package struct Grant: Hashable, Sendable {
+    package let key: [UInt8]
+    package let rangeEnd: [UInt8]
+    package var access: Permission.Access
+
+    package init(key: [UInt8], rangeEnd: [UInt8], access: Permission.Access) {
+        self.key = key
+        self.rangeEnd = rangeEnd
+        self.access = access
+    }
+
+    fileprivate func hasKeys(of other: Grant) -> Bool {
+        key == other.key && rangeEnd == other.rangeEnd
+    }
+}
+
+/// What etcd has under one user's name.
+///
+/// The role's name marks the user as the operator's. Since that is in etcd itself, it also holds
+/// for a user that a restore has brought back.
+package struct UserObservation: Hashable, Sendable {
+    package enum Password: Hashable, Sendable {
+        case accepted
+        /// It is another one, or that cannot be checked.
+        case unconfirmed
+        /// The user was created without one, and etcd lets it have none.
+        case impossible
+    }
+
+    package static let rolePrefix = "etcd-operator.dev/"
+
+    /// The user's roles; nil if there is no such user.
+    package var roles: [String]?
+    /// Those of the operator's role for the user; nil if there is no such role.
+    package var grants: [Grant]?
+    package var password = Password.unconfirmed
+
+    package init(roles: [String]? = nil, grants: [Grant]? = nil) {
+        self.roles = roles
+        self.grants = grants
+    }
+}
+
+/// One request about a user, or about the operator's role for it.
+package enum UserChange: Hashable, Sendable {
+    case addRole
+    case deleteRole
+    case grant(Grant)
+    case revoke(Grant)
+    case addUser
+    case deleteUser
+    case setPassword
+    case grantRole
+    case revokeRole(String)
+}
+
+extension UserObservation {
+    /// Why the operator must leave a user of this name alone; nil if it may manage it.
+    package func conflict(over name: String) -> String? {
+        if name == "root" || name == "etcd-operator" {
+            return "\(name) is one of the operator's own users; choose another name"
+        }
+        guard let roles, roles.contains("root"), !roles.contains(Self.rolePrefix + name) else {
+            return nil
+        }
+        return "a user \(name) with the root role exists already; revoke that role, or choose "
+            + "another name"
+    }
+
+    /// The requests that make the user as declared. Grants precede revocations, so that access
+    /// that stays is never interrupted.
+    package func changes(toward user: UserResource) -> [UserChange] {
+        var changes: [UserChange] = grants == nil ? [.addRole] : []
+        let (wanted, held) = (user.grants, grants ?? [])
+        for grant in wanted {
+            let same = held.filter(grant.hasKeys)
+            if same == [grant] { continue }
+            // etcd can hold two entries for the same keys, and revokes them together.
+            if same.count > 1 { changes.append(.revoke(grant)) }
+            changes.append(.grant(grant))
+        }
+        for (index, grant) in held.enumerated()
+        where !(wanted + held[..<index]).contains(where: grant.hasKeys) {
+            changes.append(.revoke(grant))
+        }
+        guard let roles, password != .impossible else {
+            return changes + (roles == nil ? [] : [.deleteUser]) + [.addUser, .grantRole]
+        }
+        let own = Self.rolePrefix + user.name
+        if !roles.contains(own) { changes.append(.grantRole) }
+        changes += roles.filter { $0 != own }.map(UserChange.revokeRole)
+        return changes + (password == .accepted ? [] : [.setPassword])
+    }
+
+    /// The requests for a user that is no longer declared. The role goes last, as it is the mark.
+    package func changes(toRemove name: String) -> [UserChange] {
+        let isOwn = roles?.contains(Self.rolePrefix + name) == true && conflict(over: name) == nil
+        return (isOwn ? [.deleteUser] : []) + (grants == nil ? [] : [.deleteRole])
+    }
+}
+
+extension UserResource {
+    /// One for each range of keys.
+    fileprivate var grants: [Grant] {
+        var grants: [Grant] = []
+        for permission in spec.permissions {
+            let (key, end) = permission.bounds
+            let grant = Grant(key: key, rangeEnd: end, access: permission.access)
+            guard let index = grants.firstIndex(where: grant.hasKeys) else {
+                grants.append(grant)
+                continue
+            }
+            if grants[index].access != grant.access { grants[index].access = .readWrite }
+        }
+        return grants
+    }
+}

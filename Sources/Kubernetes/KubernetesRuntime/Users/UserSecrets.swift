@@ -1,0 +1,91 @@
+import ClusterAPI
+import Controller
+import FoundationEssentials
+import KubernetesAPI
+import Planning
+import Synchronization
+
+/// Keeps each user's credentials in a Secret that its EtcdUser owns.
+final class UserSecrets: UserStore {
+    private let runtime: PodRuntime
+    /// The last status that was written, by the EtcdUser's UID.
+    private let written = Mutex<[String: UserStatus]>([:])
+
+    init(_ runtime: PodRuntime) {
+        self.runtime = runtime
+    }
+
+    func endpoints(of record: ClusterRecord) -> [String] {
+        [record.accepted.spec.serviceURL(of: record.cluster)]
+    }
+
+    func password(of user: UserResource) async throws(OperatorError) -> String {
+        guard let reference = user.spec.password.secretKeyRef else {
+            throw OperatorError(.refused, "spec.password needs a secretKeyRef")
+        }
+        return try await runtime.secrets.text(of: reference, field: "spec.password")
+    }
+
+    func credentials(of user: UserResource) async throws(OperatorError) -> UserCredentials? {
+        guard let secret = try await read(user) else { return nil }
+        var files: [String: String] = [:]
+        for key in secret["data"].fields.keys { files[key] = secret.secretText(key) }
+        return UserCredentials(files: files, rotation: secret.annotations[MetadataKey.rotation])
+    }
+
+    func save(_ credentials: UserCredentials, of user: UserResource) async throws(OperatorError) {
+        let known = try await read(user)
+        var secret = known ?? Object.named(user.secretName, in: runtime.namespace)
+        CommonMetadata(try runtime.currentRecord().accepted.spec).apply(to: &secret)
+        secret["metadata", "labels", MetadataKey.user] = .string(user.name)
+        secret["metadata", "annotations", MetadataKey.rotation] =
+            credentials.rotation.map(Object.string) ?? .null
+        let owner: Object = [
+            "apiVersion": .string(UserResource.apiVersion), "kind": .string(UserResource.kind),
+            "name": .string(user.name), "uid": .string(user.metadata.uid), "controller": true,
+        ]
+        secret["metadata", "ownerReferences"] = [owner]
+        secret["data"] = .strings(
+            credentials.files.mapValues { Data($0.utf8).base64EncodedString() }
+        )
+        do throws(APIError) {
+            if known == nil {
+                try await runtime.context.api.create(.secrets, secret)
+            } else {
+                try await runtime.context.api.update(.secrets, secret)
+            }
+        } catch {
+            throw OperatorError(.state, error.description)
+        }
+    }
+
+    /// Kubernetes deletes the Secret with its owner.
+    func removeCredentials(of user: String) async throws(OperatorError) {}
+
+    func publish(_ users: [UserResource]) async throws(OperatorError) {
+        let uids = Set(users.map(\.metadata.uid))
+        written.withLock { all in all = all.filter { uids.contains($0.key) } }
+        for var user in users where user.status?.ready != nil {
+            let secretName = user.secretName
+            if user.status?.ready?.status == .true { user.status?.secretName = secretName }
+            let (uid, status) = (user.metadata.uid, user.status)
+            if written.withLock({ $0[uid] }) == status { continue }
+            try await user.publishStatus(to: runtime.context.api)
+            written.withLock { $0[uid] = status }
+        }
+    }
+
+    /// Throws if the Secret is someone else's.
+    private func read(_ user: UserResource) async throws(OperatorError) -> Object? {
+        let name = user.secretName
+        guard
+            let secret = try await runtime.reader.read(.secrets, name, namespace: runtime.namespace)
+        else { return nil }
+        if secret.labels[MetadataKey.user] == user.name { return secret }
+        throw OperatorError(
+            .foreign,
+            "Secret \(name) exists but lacks the label \(MetadataKey.user)=\(user.name)",
+            remedy: "set spec.secretName to another name"
+        )
+    }
+}
