@@ -61,14 +61,14 @@ class Lab:
                 env=os.environ | variables,
             )
 
-    def declare(self, name: str, **spec: Any) -> None:
-        cluster = {
+    def declare(self, name: str, kind: str = "EtcdCluster", **spec: Any) -> None:
+        resource = {
             "apiVersion": "etcd-operator.dev/v1alpha1",
-            "kind": "EtcdCluster",
+            "kind": kind,
             "metadata": {"name": name},
             "spec": spec,
         }
-        (self.specs / f"{name}.yaml").write_text(json.dumps(cluster))
+        (self.specs / f"{name}.yaml").write_text(json.dumps(resource))
 
     def members(self, cluster: str) -> Any:
         return json.loads(run("etcd-operator", "get", "ec", cluster, "-o", "json"))["status"][

@@ -41,6 +41,8 @@ def declare_clusters(lab: Lab) -> None:
         backup=backup("backups")
         | {"continuous": {"enabled": True}, "verify": {"schedule": "@daily"}},
     )
+    permissions = [{"prefix": "/shop/", "access": "ReadWrite"}]
+    lab.declare("shop", "EtcdUser", cluster="secure", permissions=permissions, softLimit="1Mi")
     lab.declare("frozen")
     lab.declare("full", replicas=1, storage={"quota": "16Mi"})
     lab.declare("unsaved", replicas=1, backup=backup("broken"))

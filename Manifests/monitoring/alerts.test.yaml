@@ -359,3 +359,21 @@ tests:
         eval_time: 7m
         exp_samples:
           - {labels: '{alertname="EtcdOperatorNoLeader",namespace="n"}', value: 1}
+
+  - name: one of three users is over its soft limit
+    interval: 1m
+    input_series:
+      - *operator
+      - {series: 'etcd_operator_user_bytes{namespace="n",cluster="c",user="a"}', values: 11x20}
+      - {series: 'etcd_operator_user_bytes{namespace="n",cluster="c",user="b"}', values: 10x20}
+      - {series: 'etcd_operator_user_bytes{namespace="n",cluster="c",user="c"}', values: 99x20}
+      - series: 'etcd_operator_user_soft_limit_bytes{namespace="n",cluster="c",user="a"}'
+        values: 10x20
+      - series: 'etcd_operator_user_soft_limit_bytes{namespace="n",cluster="c",user="b"}'
+        values: 10x20
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m}
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="EtcdUserOverSoftLimit",namespace="n",cluster="c",user="a"}', value: 1}

@@ -167,6 +167,19 @@ groups:
           summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has a quorum but rejects puts."
           runbook_url: Troubleshooting.md#database-space-exceeded
 
+      - alert: EtcdUserOverSoftLimit
+        expr: |
+          max by (namespace, cluster, user) (
+            etcd_operator_user_bytes / etcd_operator_user_soft_limit_bytes
+          ) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            User {{ $labels.user }} of {{ $labels.namespace }}/{{ $labels.cluster }} stores
+            {{ $value | humanizePercentage }} of its soft limit.
+          runbook_url: Troubleshooting.md#database-space-exceeded
+
       - alert: EtcdDataInconsistent
         expr: |
           max by (namespace, cluster) (
