@@ -28,6 +28,7 @@ import YAML
         let trees = [
             EtcdCluster.plural: tree,
             EtcdBackup.plural: CustomResourceDefinition<EtcdBackup>().tree,
+            UserResource.plural: CustomResourceDefinition<UserResource>().tree,
         ]
         for (kind, tree) in trees {
             let path = "\(repositoryRoot())/Manifests/crds/\(kind).yaml"

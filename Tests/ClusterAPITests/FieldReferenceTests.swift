@@ -11,6 +11,8 @@ import Testing
             ["### EtcdCluster status"], status(of: EtcdCluster.schema),
             ["## EtcdBackup"], fields(of: EtcdBackup.schema),
             ["### EtcdBackup status"], status(of: EtcdBackup.schema),
+            ["## EtcdUser"], fields(of: UserResource.schema),
+            ["### EtcdUser status"], status(of: UserResource.schema),
         ]
         try expectReference(section: "fields", toBe: Array(sections.joined(separator: [""])))
     }

@@ -15,7 +15,7 @@ import Testing
         async throws
     {
         var files: [String] = []
-        for kind in ["etcdclusters", "etcdbackups"] {
+        for kind in ["etcdclusters", "etcdbackups", "etcdusers"] {
             let path = "\(repositoryRoot())/Manifests/crds/\(kind).yaml"
             files.append(String(decoding: try readFile(path), as: UTF8.self))
             #expect(try await run("crd", kind).output == files.last)
@@ -27,7 +27,7 @@ import Testing
         let items = try #require(root["items"] as? [[String: Any]])
         #expect(
             items.map { $0["kind"] as? String }
-                == Array(repeating: "CustomResourceDefinition", count: 2)
+                == Array(repeating: "CustomResourceDefinition", count: 3)
         )
         #expect(try await run("crd", "-o", "table").status == 2)
     }

@@ -215,37 +215,9 @@ extension ScenarioTests {
     private func underAPIServer(on source: ScenarioSource, _ body: () async throws -> Void)
         async throws
     {
-        let (key, port) = (source.path("rsa.key"), Int.random(in: 20_000...29_999))
-        let server = try Program(
-            try #require(installed("kube-apiserver")),
-            [
-                "--etcd-servers=\(source.endpoints.joined(separator: ","))",
-                "--etcd-cafile=\(source.path("ca.crt"))",
-                "--etcd-certfile=\(source.path("tls.crt"))",
-                "--etcd-keyfile=\(source.path("tls.key"))", "--cert-dir=\(source.path("serving"))",
-                "--bind-address=127.0.0.1", "--secure-port=\(port)", "--advertise-address=10.0.0.1",
-                "--endpoint-reconciler-type=none", "--etcd-compaction-interval=0",
-                "--authorization-mode=RBAC", "--service-account-issuer=https://scenario",
-                "--service-account-key-file=\(key)", "--service-account-signing-key-file=\(key)",
-            ]
-        )
-        defer { server.signal(SIGKILL) }
-        let check = ["-sSk", "--max-time", "10", "https://127.0.0.1:\(port)/readyz"]
-        try await pollKubernetes("the kube-apiserver is ready") {
-            (try? await ScenarioNamespace.run("curl", check)) == "ok"
-        }
-        let watcher = Task { () -> String? in
-            while (try? await Task.sleep(for: .milliseconds(500))) != nil {
-                let response = (try? await ScenarioNamespace.run("curl", check)) ?? "no response"
-                if response != "ok", !Task.isCancelled { return response }
-            }
-            return nil
-        }
-        defer { watcher.cancel() }
-        try await body()
-        watcher.cancel()
-        if let failure = await watcher.value {
-            throw ScenarioFailure("the kube-apiserver was not ready: \(failure)")
+        let endpoints = source.endpoints.joined(separator: ",")
+        try await ScenarioAPIServer.run(endpoints: endpoints, in: source.directory.path) { server in
+            try await server.checking({ try await $0.request("GET", "/readyz") }, during: body)
         }
     }
 }

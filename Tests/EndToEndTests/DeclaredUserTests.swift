@@ -1,0 +1,170 @@
+import Foundation
+import TestKit
+import Testing
+
+extension EndToEndTests {
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
+    struct DeclaredUserTests {
+        private static let fields = """
+            tls: { mode: Auto }
+              auth: { enabled: true }
+              backup: { store: { file: { path: ../backups } } }
+            """
+
+        @Test func `users stay as declared through drift, a rewind and a restore`() async throws {
+            try await sideBySide([Kind.ours, .current]) { kind in
+                let network = "{ basePort: \(RunningCluster.nextPort()) }"
+                let spec = try LoadedCluster.spec(kind, 1, network, Self.fields)
+                let cluster = try await RunningCluster.start(spec: spec, inFolder: true)
+                let (shop, mail) = (Tenant("shop", cluster), Tenant("mail", cluster))
+                try await cluster.asRoot("user", "add", "undeclared:secret")
+                try await shop.declare()
+                try await mail.declare()
+                #expect(try await shop.succeeds("put", "/shop/a", "old"))
+                #expect(try await mail.succeeds("put", "/mail/a", "old", mail.login()))
+                #expect(try await !shop.succeeds("get", "/mail/a"))
+
+                let created = try await cluster.succeed("backup", "create", "quickstart", "-o=name")
+                let backup = try #require(created.split { "/\n".contains($0) }.last)
+                for key in ["/shop/a", "/shop/b", "/mail/a"] {
+                    try await cluster.asRoot("put", key, "new")
+                }
+                // The edit below also makes the operator look for drift at once.
+                try await cluster.asRoot("user", "grant-role", "shop", "root")
+                try await shop.declare("restore: {id: undo, from: {backup: \(backup)}}")
+                let values = try await cluster.asRoot("get", "/", "--prefix")
+                #expect(values == "/mail/a\nnew\n/shop/a\nold\n")
+                #expect(try await !shop.succeeds("get", "/mail/a"))
+
+                let outdated = try shop.login()
+                try await shop.declare("rotatePassword: again", prefix: "/store/")
+                try FileManager.default.removeItem(atPath: mail.manifest)
+                try await eventually("mail is deleted") {
+                    try await !mail.succeeds("get", "/mail/a")
+                }
+                #expect(try await cluster.asRoot("get", "/mail/a") == "/mail/a\nnew\n")
+
+                try await cluster.succeed("restore", "quickstart", "--to", String(backup))
+                try await eventually("access is as declared now", within: .seconds(60)) {
+                    guard try cluster.status()["incarnation"] as? Int == 2 else { return false }
+                    return try await shop.succeeds("get", "/store/a", shop.login())
+                }
+                #expect(try await !shop.succeeds("get", "/store/a", outdated))
+                #expect(try await !shop.succeeds("get", "/shop/a"))
+                let users = try await cluster.asRoot("user", "list")
+                #expect(users == "etcd-operator\nroot\nshop\nundeclared\n")
+                await cluster.stop()
+            }
+        }
+
+        @Test func `usage agrees with a naive count`() async throws {
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let cluster = try await RunningCluster.start(
+                spec: try LoadedCluster.spec(.ours, 1, network, "")
+            )
+            var live: [String: Int] = [:]
+            var expected: [String: [String: Int]] = [:]
+            for _ in 0..<150 {
+                let prefix = "/\(Int.random(in: 1...3))/\(Int.random(in: 1...2))/"
+                let key = prefix + ["a", "b", "c/d"].randomElement()!
+                let value = String(repeating: "x", count: .random(in: 1...300))
+                let replaced = live.removeValue(forKey: key)
+                let deletes = replaced != nil && .random()
+                _ = try await cluster.etcdctl(deletes ? ["del", key] : ["put", key, value])
+                if !deletes { live[key] = key.count + value.count }
+                var totals = expected[prefix] ?? [:]
+                totals["historyBytes", default: 0] += (replaced ?? 0) + (deletes ? key.count : 0)
+                totals["recentWrites", default: 0] += 1
+                let sizes = live.filter { $0.key.hasPrefix(prefix) }.values
+                (totals["keys"], totals["liveBytes"]) = (sizes.count, sizes.reduce(0, +))
+                expected[prefix] = totals
+            }
+            let json = try await cluster.succeed("usage", "quickstart", "-o=json")
+            let list = try JSONSerialization.jsonObject(with: Data(json.utf8)) as? [String: Any]
+            var found: [String: [String: Int]] = [:]
+            var sizes: [Int] = []
+            for item in try #require(list?["items"] as? [[String: Any]]) {
+                let totals = item.compactMapValues { $0 as? Int }
+                found[item["prefix"] as? String ?? ""] = totals
+                sizes.append(totals["liveBytes", default: 0] + totals["historyBytes", default: 0])
+            }
+            #expect(found == expected)
+            #expect(sizes == sizes.sorted(by: >))
+            await cluster.stop()
+        }
+    }
+}
+
+/// An EtcdUser in a file of its own.
+private struct Tenant {
+    let name: String
+    let cluster: RunningCluster
+
+    init(_ name: String, _ cluster: RunningCluster) {
+        self.name = name
+        self.cluster = cluster
+    }
+
+    var manifest: String { "\(cluster.folder.path)/specs/\(name).yaml" }
+    private var files: String { "\(cluster.folder.path)/\(name)" }
+
+    /// Waits until the user is Ready with these fields, and saves its credentials.
+    func declare(_ fields: String = "", prefix: String? = nil) async throws {
+        let prefix = prefix ?? "/\(name)/"
+        let text = """
+            apiVersion: etcd-operator.dev/v1alpha1
+            kind: EtcdUser
+            metadata: {name: \(name)}
+            spec:
+              cluster: quickstart
+              permissions: [{prefix: \(prefix), access: ReadWrite}]
+              \(fields)
+            """
+        try Data(text.utf8).write(to: URL(fileURLWithPath: manifest), options: .atomic)
+        try await eventually("\(name) is ready", within: .seconds(60)) {
+            let yaml = try await cluster.operatorCommand("get", "eu", name, "-o=yaml").output
+            let field = fields.prefix { $0 != ":" } + ":"
+            return yaml.contains("reason: AsSpecified") && yaml.contains(field)
+        }
+        try await cluster.succeed(
+            "credentials",
+            "quickstart",
+            "--user",
+            name,
+            "--output-dir",
+            files
+        )
+    }
+
+    /// etcdctl's option for the password.
+    func login() throws -> String {
+        "--user=\(name):\(try String(contentsOfFile: "\(files)/password", encoding: .utf8))"
+    }
+
+    /// Runs etcdctl with the user's certificate.
+    func succeeds(_ arguments: String...) async throws -> Bool {
+        let flags = [
+            "--cacert=\(files)/ca.crt", "--cert=\(files)/tls.crt", "--key=\(files)/tls.key",
+        ]
+        let endpoints = try String(contentsOfFile: "\(files)/endpoints", encoding: .utf8)
+        return try await cluster.etcdctl(flags + arguments, endpoint: endpoints).status == 0
+    }
+}
+
+extension RunningCluster {
+    @discardableResult
+    fileprivate func succeed(_ arguments: String...) async throws -> String {
+        try await output(of: arguments + ["--state-dir", stateDirectory])
+    }
+
+    @discardableResult
+    fileprivate func asRoot(_ arguments: String...) async throws -> String {
+        try await output(of: ["exec", "--state-dir", stateDirectory, "--", "etcdctl"] + arguments)
+    }
+
+    private func output(of arguments: [String]) async throws -> String {
+        let outcome = try await Program.run("\(builtPrograms())/etcd-operator", arguments)
+        guard outcome.status == 0 else { throw Failed("\(arguments): \(outcome.errors)") }
+        return outcome.output
+    }
+}

@@ -1,0 +1,179 @@
+import EtcdClient
+import EtcdProto
+import Foundation
+import NIOPosix
+import TLS
+import TestKit
+import Testing
+
+/// Tenants of one cluster, as the manual's page Sharing describes them.
+extension ScenarioTests {
+    private static let configMaps = "/api/v1/namespaces/default/configmaps"
+
+    @Test(.allScenarios, .kubeLab)
+    func `two kube-apiservers share a cluster, and one is rewound`() async throws {
+        let manifest = """
+            apiVersion: v1
+            kind: PersistentVolumeClaim
+            metadata: {name: backups}
+            spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+            ---
+            \(ScenarioCluster.manifest("""
+                {tls: {mode: Auto}, auth: {enabled: true}, backup: {schedule: '@daily', \
+                store: {pvc: {claimName: backups}}, continuous: {enabled: true, flushInterval: 1s}}}
+                """))
+            """
+        let files = try TemporaryDirectory("etcd-operator-tenants")
+        defer { files.remove() }
+        try await ScenarioCluster.run("share", manifest: manifest, followsSecrets: true) {
+            cluster in
+            var tenants: [Tenant] = []
+            try await cluster.step("declare three users") {
+                for name in ["red", "blue", "old"] {
+                    let tenant = Tenant(name: name, cluster: cluster, root: files.path)
+                    try await tenant.declare(prefixes: ["/\(name)/"])
+                    tenants.append(tenant)
+                }
+            }
+            let (red, blue, old) = (tenants[0], tenants[1], tenants[2])
+            try await red.runAPIServer { redServer in
+                try await blue.runAPIServer { blueServer in
+                    for (tenant, other) in [(red, blue), (blue, red)] {
+                        try #require(try await tenant.mayRead("/\(tenant.name)/"))
+                        try #require(try await !tenant.mayRead("/\(other.name)/"))
+                    }
+                    try await cluster.plugin("usage quickstart --depth 1", prints: "/blue/")
+                    try await blueServer.checking(Self.writeAndList) {
+                        try await rewind(red, redServer)
+                    }
+                    try await restore(cluster, changing: blue, deleting: old)
+                    try await pollKubernetes("the kube-apiserver writes again") {
+                        (try? await Self.writeAndList(on: blueServer)) != nil
+                    }
+                }
+            }
+        }
+    }
+
+    @Sendable private static func writeAndList(on server: ScenarioAPIServer) async throws {
+        let json = #"{"metadata":{"generateName":"probe-"}}"#
+        try await server.request("POST", configMaps, json: json)
+        try await server.request("GET", configMaps)
+    }
+
+    private func rewind(_ tenant: Tenant, _ server: ScenarioAPIServer) async throws {
+        let (cluster, path) = (tenant.cluster, Self.configMaps)
+        try await pollKubernetes("the delta log runs") {
+            try await cluster.get("{.status.backup.log.revision}") != ""
+        }
+        let kept = #"{"metadata":{"name":"kept"},"data":{"answer":"42"}}"#
+        try await server.request("POST", path, json: kept)
+        try await Task.sleep(for: .seconds(3))
+        let time = ISO8601DateFormatter().string(from: Date())
+        try await Task.sleep(for: .seconds(3))
+        try await server.request("DELETE", path)
+        try await server.request("POST", path, json: #"{"metadata":{"name":"later"}}"#)
+        try await cluster.step("rewind one tenant") {
+            try await tenant.patch(#"{"restore":{"id":"undo","to":{"time":"\#(time)"}}}"#)
+            try await pollKubernetes("the rewind is done") {
+                try await cluster.namespace.get(tenant.object, "{.status.restore.phase}") == "Done"
+            }
+        }
+        // With this version, the list comes from the server's watch cache.
+        let cached = try await server.request("GET", path + "?resourceVersion=0")
+        try #require(cached.contains(#""42""#) && !cached.contains(#""later""#), "\(cached)")
+    }
+
+    private func restore(_ cluster: ScenarioCluster, changing tenant: Tenant, deleting old: Tenant)
+        async throws
+    {
+        try await tenant.declare(prefixes: ["/blue/", "/before/"])
+        let kept = cluster.writes
+        let created = try await cluster.plugin("backup create quickstart -o name")
+        let backup = try #require(created.split(whereSeparator: { "/\n".contains($0) }).last)
+        try await cluster.namespace.kubectl("delete", old.object)
+        try await tenant.declare(prefixes: ["/blue/", "/after/"])
+        try await pollKubernetes("the deleted user has no access") {
+            try await !old.mayRead("/old/")
+        }
+        try await cluster.step("restore the whole cluster", keeping: kept) {
+            try await cluster.patch(#"{"restore":{"id":"back","from":{"backup":"\#(backup)"}}}"#)
+            try await pollKubernetes("the cluster is restored") {
+                try await cluster.get("{.status.incarnation}") == "2"
+            }
+            try await cluster.waitUntilReady()
+        }
+        try #require(try await tenant.mayRead("/after/"))
+        try #require(try await !tenant.mayRead("/before/"))
+        try #require(try await !old.mayRead("/old/"))
+    }
+}
+
+/// An EtcdUser, whose clients have only the files of its Secret.
+private struct Tenant {
+    let name: String
+    let cluster: ScenarioCluster
+    let root: String
+
+    var object: String { "etcduser/\(name)" }
+    private var directory: String { "\(root)/\(name)" }
+
+    private var endpoints: String {
+        get throws { try String(contentsOfFile: "\(directory)/endpoints", encoding: .utf8) }
+    }
+
+    func declare(prefixes: [String]) async throws {
+        let permissions = prefixes.map { "{prefix: \($0), access: ReadWrite}" }
+        let namespace = cluster.namespace
+        try await namespace.apply(
+            """
+            apiVersion: etcd-operator.dev/v1alpha1
+            kind: EtcdUser
+            metadata: {name: \(name)}
+            spec: {cluster: quickstart, permissions: [\(permissions.joined(separator: ", "))]}
+            """
+        )
+        try await namespace.kubectl("wait", "--for=condition=Ready", "--timeout=60s", object)
+        try await cluster.plugin("credentials quickstart --user \(name) --output-dir \(directory)")
+    }
+
+    func patch(_ spec: String) async throws {
+        try await cluster.namespace.kubectl(
+            "patch",
+            object,
+            "--type=merge",
+            "-p={\"spec\":\(spec)}"
+        )
+    }
+
+    func runAPIServer(_ body: (ScenarioAPIServer) async throws -> Void) async throws {
+        try await ScenarioAPIServer.run(
+            endpoints: endpoints,
+            prefix: "/\(name)",
+            in: directory,
+            body
+        )
+    }
+
+    func mayRead(_ key: String) async throws -> Bool {
+        var tls = TLSSettings()
+        tls.trustedCAs = .file("\(directory)/ca.crt")
+        tls.certificate = .file("\(directory)/tls.crt")
+        tls.key = .file("\(directory)/tls.key")
+        let client = EtcdClient(
+            endpoint: try endpoints,
+            group: MultiThreadedEventLoopGroup.singleton,
+            tls: { [tls] in tls }
+        )
+        defer { Task { await client.close() } }
+        var request = RangeRequest()
+        request.key = Data(key.utf8)
+        do {
+            _ = try await client.range(request)
+            return true
+        } catch {
+            guard "\(error)".contains("permission denied") else { throw error }
+            return false
+        }
+    }
+}

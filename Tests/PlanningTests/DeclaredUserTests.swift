@@ -1,0 +1,95 @@
+import ClusterAPI
+import Planning
+import Testing
+
+@Suite struct DeclaredUserTests {
+    private static let role = "etcd-operator.dev/shop"
+
+    private func user(_ name: String, _ permissions: Permission...) -> UserResource {
+        var user = UserResource(metadata: Metadata(name: name))
+        user.spec.permissions = permissions
+        return user
+    }
+
+    private func grant(_ key: String, _ end: String, _ access: Permission.Access) -> Grant {
+        Grant(key: Array(key.utf8), rangeEnd: Array(end.utf8), access: access)
+    }
+
+    @Test func `a new user gets its role last`() {
+        let shop = user("shop", Permission(.prefix("/a/"), .read), Permission(.key("k"), .write))
+        let expected: [UserChange] = [
+            .addRole, .grant(grant("/a/", "/a0", .read)), .grant(grant("k", "", .write)), .addUser,
+            .grantRole,
+        ]
+        #expect(UserObservation().changes(toward: shop) == expected)
+    }
+
+    @Test func `drift is undone, with grants before revocations`() {
+        let shop = user("shop", Permission(.prefix("/a/"), .read))
+        let (wanted, extra) = (grant("/a/", "/a0", .read), grant("/", "0", .readWrite))
+        var found = UserObservation(roles: ["root", Self.role], grants: [extra])
+        #expect(found.conflict(over: "shop") == nil)
+        #expect(
+            found.changes(toward: shop) == [
+                .grant(wanted), .revoke(extra), .revokeRole("root"), .setPassword,
+            ]
+        )
+        found = UserObservation(roles: [Self.role], grants: [wanted])
+        found.password = .accepted
+        #expect(found.changes(toward: shop).isEmpty)
+    }
+
+    @Test func `administrators are neither taken over nor deleted`() {
+        let admin = UserObservation(roles: ["root"], grants: [])
+        #expect(admin.conflict(over: "shop") != nil)
+        #expect(admin.changes(toRemove: "shop") == [.deleteRole])
+        for name in ["root", "etcd-operator"] {
+            let marked = UserObservation(roles: [UserObservation.rolePrefix + name], grants: [])
+            #expect(marked.conflict(over: name) != nil)
+            #expect(marked.changes(toRemove: name) == [.deleteRole])
+        }
+    }
+
+    @Test func `a key in two ranges counts once in the total`() {
+        let shop = user(
+            "shop",
+            Permission(.prefix("/a/"), .write),
+            Permission(.range(from: "/a/m", to: "/b"), .readWrite),
+            Permission(.prefix("/"), .read)
+        )
+        var tally = UsageTally(of: shop, at: Timestamp(seconds: 0))
+        #expect(tally.spans == [KeySpan(key: Array("/a/".utf8), rangeEnd: Array("/b".utf8))])
+        for key in ["/a/b", "/a/z"] { tally.add(key: key.utf8, valueSize: 6) }
+        #expect(tally.usage.bytes == 20)
+        #expect(tally.usage.ranges.map(\.keys) == [2, 1])
+    }
+
+    @Test func `a rewind waits while another user may write the same keys`() {
+        var cluster = EtcdCluster(metadata: Metadata(name: "db"))
+        cluster.spec.replicas = 1
+        cluster.spec.backup.store.folder = "/backups"
+        let slot = ClusterRecord.Slot(member: "db-0", domain: "db-peers.shop.svc")
+        var record = ClusterRecord(
+            cluster: cluster,
+            uid: "u",
+            token: "t",
+            slots: [slot],
+            source: ""
+        )
+        var shop = user("shop", Permission(.prefix("/a/"), .readWrite))
+        func observe(_ users: UserResource...) -> Observation {
+            var seen = DryRun(of: record, ledBy: "db-0", at: Timestamp(seconds: 0)).seen
+            seen.users = DeclaredUsers(users, isComplete: true)
+            return seen
+        }
+        record.users = ["shop": UserRecord()]
+        shop.spec.restore = ClusterSpec.Restore()
+        shop.spec.restore?.id = "undo"
+        shop.spec.restore?.backup = "b"
+        let reader = user("reader", Permission(.prefix("/"), .read))
+        #expect(observe(shop, reader).rewindStatus(of: shop)?.message == "waiting to start")
+        let writer = user("writer", Permission(.key("/a/k"), .write))
+        let blocked = observe(shop, writer).rewindStatus(of: shop)
+        #expect(blocked?.message == "user writer may write some of the same keys")
+    }
+}
