@@ -3,6 +3,11 @@ import ClusterAPI
 /// A schema in words, in the layout of `kubectl explain`.
 struct Explanation<Kind: Resource> {
     private let schema = Kind.schema
+    private var entries: [Entry] = []
+
+    init() {
+        entries = allEntries()
+    }
 
     /// One field as far as all kinds of fields have it in common.
     private struct Entry {
@@ -59,7 +64,7 @@ struct Explanation<Kind: Resource> {
     }
 
     /// In the order in which a resource is written.
-    private var entries: [Entry] {
+    private func allEntries() -> [Entry] {
         let fixed = [
             Entry(
                 path: FieldPath(["apiVersion"]),
