@@ -128,7 +128,7 @@ struct UserReconciler: Sendable {
         at url: String
     ) async -> Problem? {
         do {
-            // No certificate may be issued in the name of a user who is not the operator's.
+            // Check first: a certificate with an administrator's name would grant root.
             if checked[user.name] == nil {
                 let found = try await ports.requests.observe(
                     user: user.name,
