@@ -7,6 +7,7 @@ extension ClusterSpec {
         package var timeZone = "UTC"
         package var store = Store()
         package var retention = Retention()
+        package var secondary = Secondary()
         /// A file with the keys that backups are sealed with; nil: they are not.
         package var keyFile: String?
         package var keySecretRef: SecretRef?
@@ -61,10 +62,51 @@ extension ClusterSpec.Backup {
         package var folder: String?
         package var s3: S3?
         package var pvc: PVC?
+        package var azure: Azure?
+        package var gcs: GCS?
 
         package init() {}
 
-        package var isThere: Bool { folder != nil || s3 != nil || pvc != nil }
+        package var isThere: Bool { self != Store() }
+    }
+
+    /// A second store, which receives every backup and delta log segment too.
+    package struct Secondary: Hashable, Sendable {
+        package var store = Store()
+        package var retention = Retention()
+
+        package init() {}
+    }
+
+    /// A container of Azure Blob Storage.
+    package struct Azure: Hashable, Sendable {
+        package var account = ""
+        package var container = ""
+        package var prefix: String?
+        /// The account's URL; nil for `https://ACCOUNT.blob.core.windows.net`.
+        package var endpoint: String?
+        package var caFile: String?
+        package var caSecretRef: SecretRef?
+        /// Lines of `NAME=VALUE` with an account key or a SAS token. Nil to use the environment.
+        package var credentialsFile: String?
+        package var credentialsSecretRef: SecretRef?
+
+        package init() {}
+    }
+
+    /// A bucket of Google Cloud Storage.
+    package struct GCS: Hashable, Sendable {
+        package var bucket = ""
+        package var prefix: String?
+        /// Nil for `https://storage.googleapis.com`.
+        package var endpoint: String?
+        package var caFile: String?
+        package var caSecretRef: SecretRef?
+        /// A JSON file of Google credentials. Nil to use the environment.
+        package var credentialsFile: String?
+        package var credentialsSecretRef: SecretRef?
+
+        package init() {}
     }
 
     /// A directory on a PersistentVolumeClaim of the cluster's namespace.

@@ -27,6 +27,7 @@ package struct ClusterSpec: Hashable, Sendable {
     package var backup = Backup()
     /// What the cluster is to be put back to, once; nil: nothing.
     package var restore: Restore?
+    package var standby: Standby?
     /// True: the operator observes and reports, and changes nothing.
     package var paused = false
     /// The client URL of a member of a cluster that runs already, and becomes this one.
