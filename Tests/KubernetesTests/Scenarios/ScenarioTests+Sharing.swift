@@ -89,8 +89,9 @@ extension ScenarioTests {
     {
         try await tenant.declare(prefixes: ["/blue/", "/before/"])
         let kept = cluster.writes
-        let created = try await cluster.plugin("backup create quickstart -o name")
-        let backup = try #require(created.split(whereSeparator: { "/\n".contains($0) }).last)
+        let created = try await cluster.plugin("backup create quickstart")
+        let words = created.split(whereSeparator: \.isWhitespace)
+        let backup = try #require(words.first { $0.hasPrefix("full-") })
         try await cluster.namespace.kubectl("delete", old.object)
         try await tenant.declare(prefixes: ["/blue/", "/after/"])
         try await pollKubernetes("the deleted user has no access") {
