@@ -137,6 +137,39 @@ import Testing
         }
     }
 
+    @Test(arguments: Seed.batch(6))
+    func `staged data follows its source through compactions`(seed: Seed) throws {
+        var random = seed.generator()
+        let source = MemoryBackend()
+        let owner = try SnapshotTests.Owner(source, seed)
+        for _ in 0..<100 { Self.change(owner, &random) }
+        try owner.commit()
+        let file = try MemoryDisk().open("/base", .create)
+        _ = try SnapshotFile.save(source.openView(), to: file)
+        let backend = MemoryBackend()
+        #expect(try StagedStore(backend) == nil)
+        let base = try StagedStore(backend, loaded: SnapshotFile.load(file, into: backend))
+        for _ in 0..<200 { Self.change(owner, &random) }
+        try owner.commit()
+        let deltas = try Self.deltas(source.openView(), after: base.revision - 5, &random)
+        var skipping = base
+        #expect(throws: BackendError.self) { try skipping.apply(deltas[deltas.count - 1]) }
+        for delta in deltas {
+            // Each step is a new process.
+            var staged = try #require(try StagedStore(backend))
+            try staged.apply(delta)
+            if random.chance(0.2) { try staged.compact() }
+        }
+        let summary = try #require(try StagedStore(backend)).finish()
+        #expect(summary.revision == owner.keyspace.revision)
+        #expect(try StagedStore(backend) == nil)
+        let everything = RangeRequest.with { ($0.key, $0.rangeEnd) = (Data([0]), Data([0])) }
+        let found = try Keyspace(backend: backend).range(everything).kvs
+        #expect(found == (try owner.keyspace.range(everything).kvs))
+        let leases = try Self.leases(backend.openView())
+        #expect(found.allSatisfy { $0.lease == 0 || leases[$0.lease] != nil })
+    }
+
     @Test func `a hole between a snapshot and its deltas is noticed`() throws {
         var random = Seed(1).generator()
         let backend = MemoryBackend()

@@ -27,10 +27,12 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
 
     /// Opens the files in an existing directory, or creates them.
     ///
-    /// - Parameter mapSize: The most bytes that `data.mdb` may grow to, rounded up to whole pages.
-    package init(directory: String, mapSize: Int) throws(BackendError) {
+    /// - Parameters:
+    ///   - mapSize: The most bytes that `data.mdb` may grow to, rounded up to whole pages.
+    ///   - checksPages: Reads the whole file first. Without it, damage may crash the process.
+    package init(directory: String, mapSize: Int, checksPages: Bool = true) throws(BackendError) {
         try CompactCopy(in: directory).discard()
-        try LMDBCheck.run(on: directory)
+        if checksPages { try LMDBCheck.run(on: directory) }
         let environment = try LMDBEnvironment(directory: directory, mapSize: mapSize)
         path = directory
         self.mapSize = mapSize

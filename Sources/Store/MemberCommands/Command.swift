@@ -55,7 +55,8 @@ package struct Command: Sendable {
     /// All that there are, in the order in which `--help` lists them.
     static let all: [Command] = [
         SnapshotCommands.status, SnapshotCommands.restore, SalvageCommand.salvage,
-        PastCommand.snapshot, ContentCommands.get, ContentCommands.diff, UsageCommand.usage,
+        PastCommand.snapshot, StageCommand.stage, ContentCommands.get, ContentCommands.diff,
+        UsageCommand.usage,
         HashCommand.hashKV, InspectCommand.inspect, CheckCommands.log, CheckCommands.store,
         CheckCommands.snapshot, LogCommands.raiseCommit,
     ]

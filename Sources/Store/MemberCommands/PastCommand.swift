@@ -74,7 +74,7 @@ enum PastCommand {
     }
 
     /// The deltas; a folder stands for all that is in it, in the order of names.
-    private static func paths(of call: Command.Call) throws(Fatal) -> [String] {
+    static func paths(of call: Command.Call) throws(Fatal) -> [String] {
         var paths: [String] = []
         do throws(DiskError) {
             for path in call.flags.operands.dropFirst().map(call.path) {
@@ -89,7 +89,7 @@ enum PastCommand {
 }
 
 /// Files that hold one `Delta` each, in order.
-private struct DeltaFiles: Sendable {
+struct DeltaFiles: Sendable {
     let paths: [String]
 
     /// More than any holds: they are cut at 8 MiB, and one transaction is smaller.
@@ -101,7 +101,7 @@ private struct DeltaFiles: Sendable {
         }
     }
 
-    private static func read(_ path: String, on disk: any Disk) throws(BackendError) -> Delta {
+    static func read(_ path: String, on disk: any Disk) throws(BackendError) -> Delta {
         let bytes: [UInt8]
         do throws(DiskError) {
             bytes = try disk.read(path, maxSize: mostBytes)

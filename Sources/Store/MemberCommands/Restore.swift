@@ -91,10 +91,23 @@ struct Restore {
     }
 
     func run() throws(Fatal) {
+        let source = call.path(call.operand)
+        let status = try onDisk { () throws(DiskError) in try call.disk.status(source) }
+        if status?.isDirectory == true {
+            let staged = try StagedDirectory(source, checksPages: false, on: call.disk)
+            defer { staged.close() }
+            try refuseUsedDirectory()
+            return try build { work throws(Fatal) in try fill(work, from: staged, at: source) }
+        }
         let file = try call.open(call.operand)
         defer { file.close() }
         try refuseUsedDirectory()
         try requireChecksum(in: file)
+        try build { work throws(Fatal) in try fill(work, from: file) }
+    }
+
+    /// - Parameter fill: Creates the database in the given data directory.
+    private func build(_ fill: (String) throws(Fatal) -> SnapshotSummary) throws(Fatal) {
         let work = target + ".restoring"
         let began = NIODeadline.now()
         try onDisk { () throws(DiskError) in
@@ -104,14 +117,17 @@ struct Restore {
         }
         let log = try prepareLog(in: work)
         defer { log.lock?.release() }
-        let summary = try fill(work, log: log.path, from: file)
+        let summary = try fill(work)
+        try starting { () throws(StartError) in
+            try Startup.createRestoredLog(for: member.id, of: cluster, on: call.disk, in: log.path)
+        }
         try onDisk { () throws(DiskError) in
             let rows = form == .lmdb ? "/member/store" : "/member/snap"
             for directory in [work + rows, work + "/member", work] {
                 try call.disk.syncDirectory(directory)
             }
             try call.disk.rename(work, to: target)
-            try call.disk.syncDirectory(parent)
+            try call.disk.syncDirectory(Self.parent(of: target))
         }
         report(summary, seconds: Double((NIODeadline.now() - began).nanoseconds) / 1e9)
     }
@@ -143,8 +159,8 @@ struct Restore {
         )
     }
 
-    private var parent: String {
-        "/" + target.split(separator: "/").dropLast().joined(separator: "/")
+    private static func parent(of path: String) -> String {
+        "/" + path.split(separator: "/").dropLast().joined(separator: "/")
     }
 
     /// Data that is there already is never touched.
@@ -221,11 +237,29 @@ struct Restore {
         return summary
     }
 
+    /// Moves the staged data before it changes it, so that a failure leaves none half restored.
     private func fill(
         _ work: String,
-        log: String,
-        from file: any DiskFile
+        from staged: StagedDirectory,
+        at path: String
     ) throws(Fatal) -> SnapshotSummary {
+        try onDisk { () throws(DiskError) in
+            try call.disk.rename(path, to: work + "/member/store")
+            try call.disk.syncDirectory(Self.parent(of: path))
+        }
+        let backend = staged.backend
+        let summary = try inBackend { () throws(BackendError) in try staged.store.finish() }
+        try starting { () throws(StartError) in
+            try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
+        }
+        guard form == .bbolt else { return summary }
+        let source = try inBackend { () throws(BackendError) in try backend.openView() }
+        defer { source.close() }
+        try convert(backend, in: work, matching: source, upTo: summary.revision)
+        return summary
+    }
+
+    private func fill(_ work: String, from file: any DiskFile) throws(Fatal) -> SnapshotSummary {
         let size = try onDisk { () throws(DiskError) in try file.size() }
         let mapSize = max(Quota.mapSize(configured: 0), Int(clamping: size) * 2)
         let store = work + "/member/store"
@@ -255,26 +289,34 @@ struct Restore {
         try starting { () throws(StartError) in
             try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
         }
+        let source = try SnapshotCommands.damaged { () throws(SnapshotError) in
+            try SnapshotView(of: file)
+        }
         if form == .lmdb {
             // The comparison comes first, so that the disk writes in the meantime.
             data.startWriteback()
-            try compare(try? backend.openView(), with: file, upTo: summary.revision)
+            try compare(try? backend.openView(), with: source, upTo: summary.revision)
             try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
         } else {
-            try lowerStorageVersion(of: backend)
-            try UpstreamFiles(disk: call.disk, directory: work + "/member")
-                .write(backend, of: cluster)
-            let database = try call.open(work + "/member/snap/db")
-            defer { database.close() }
-            try compare(try? SnapshotView(of: database), with: file, upTo: summary.revision)
-            // The rows were only gathered there.
-            backend.close()
-            try onDisk { () throws(DiskError) in try call.disk.removeAll(store) }
-        }
-        try starting { () throws(StartError) in
-            try Startup.createRestoredLog(for: member.id, of: cluster, on: call.disk, in: log)
+            try convert(backend, in: work, matching: source, upTo: summary.revision)
         }
         return summary
+    }
+
+    /// Replaces the backend with upstream etcd's files.
+    private func convert(
+        _ backend: LMDBBackend,
+        in work: String,
+        matching source: any BackendView,
+        upTo revision: Int64
+    ) throws(Fatal) {
+        try lowerStorageVersion(of: backend)
+        try UpstreamFiles(disk: call.disk, directory: work + "/member").write(backend, of: cluster)
+        let database = try call.open(work + "/member/snap/db")
+        defer { database.close() }
+        try compare(try? SnapshotView(of: database), with: source, upTo: revision)
+        backend.close()
+        try onDisk { () throws(DiskError) in try call.disk.removeAll(work + "/member/store") }
     }
 
     /// etcd 3.6 refuses the storage version 3.7, although the schema is the same. etcd 3.7 raises
@@ -302,13 +344,10 @@ struct Restore {
     /// - Parameter restored: Nil: it cannot even be opened.
     private func compare(
         _ restored: (any BackendView)?,
-        with file: any DiskFile,
+        with source: any BackendView,
         upTo revision: Int64
     ) throws(Fatal) {
         defer { restored?.close() }
-        let source = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotView(of: file)
-        }
         let hashSource: @Sendable () -> Result<UInt32, Fatal> = {
             do throws(BackendError) {
                 return .success(try StoreHash.ofVersions(upTo: revision, in: source))
@@ -352,26 +391,6 @@ struct Restore {
 
                 """
             )
-        }
-    }
-
-    private func onDisk<Result>(
-        _ body: () throws(DiskError) -> Result
-    ) throws(Fatal) -> Result {
-        do {
-            return try body()
-        } catch {
-            throw .disk(error)
-        }
-    }
-
-    private func inBackend<Result>(
-        _ body: () throws(BackendError) -> Result
-    ) throws(Fatal) -> Result {
-        do {
-            return try body()
-        } catch {
-            throw .backend(error)
         }
     }
 

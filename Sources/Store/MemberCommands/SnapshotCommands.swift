@@ -39,7 +39,7 @@ enum SnapshotCommands {
             """
             Restore a snapshot into the data directory of a member of a new cluster. Restore every \
             initial member from the same file with the same cluster flags, then start the members \
-            as usual.
+            as usual. FILE can also be a directory from `snapshot stage`, which is used up.
             """,
         flags: restoreFlags,
         examples: [

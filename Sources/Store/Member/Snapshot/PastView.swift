@@ -1,6 +1,5 @@
 package import EtcdProto
 package import Keyspace
-import SwiftProtobuf
 
 /// A keyspace as it was at some revision: the rows of a snapshot up to there, and behind them those
 /// that the deltas after it tell of.
@@ -45,7 +44,7 @@ package final class PastView: BackendView {
     ) throws(BackendError) {
         let compacted = try lastOfBase()
         guard compacted <= revision else {
-            throw flaw(
+            throw DeltaRows.flaw(
                 "revision \(revision) is compacted; the oldest available revision is \(compacted)"
             )
         }
@@ -63,40 +62,21 @@ package final class PastView: BackendView {
             goesOn = body(key, value)
             return goesOn
         }
-        if isDamaged { throw flaw("snapshot has a record whose key is not a revision") }
+        if isDamaged { throw DeltaRows.flaw("snapshot has a record whose key is not a revision") }
         // Rows of the last revisions may have been compacted, but they were there.
-        var reached = max(last, compacted)
-        var sub: Int64 = 0
-        var rows = RecordRows()
+        var rows = DeltaRows(after: max(last, compacted))
         try deltas { delta throws(BackendError) in
-            guard goesOn, delta.last > reached, reached < revision else { return }
-            guard delta.first <= reached + 1 else {
-                throw flaw("revision \(reached + 1) is missing before \(delta.first)")
-            }
-            let known = reached
-            for event in delta.events where event.kv.modRevision > known {
-                let main = event.kv.modRevision
-                guard main <= revision else { break }
-                guard main == reached || main == reached + 1 else {
-                    throw flaw("revision \(main) is out of sequence after \(reached)")
-                }
-                sub = main == reached ? sub + 1 : 0
-                reached = main
-                let row = RecordKey(
-                    Revision(main: main, sub: sub),
-                    isTombstone: event.type == .delete
-                )
-                let (key, value) = (row.bytes, try record(event))
-                if let refusal = rows.refusal(key.span, value.span) {
-                    throw flaw(refusal.description)
-                }
-                if let start, row < start { continue }
+            guard goesOn else { return }
+            try rows.add(delta, upTo: revision) { row, value in
+                if let start, row < start { return true }
+                let key = row.bytes
                 goesOn = body(key.span, value.span)
-                guard goesOn else { return }
+                return goesOn
             }
         }
+        let reached = rows.reached
         guard !goesOn || reached >= revision || revision == .max else {
-            throw flaw(
+            throw DeltaRows.flaw(
                 "the data ends at revision \(reached), before the requested revision \(revision)"
             )
         }
@@ -116,20 +96,6 @@ package final class PastView: BackendView {
         return last
     }
 
-    /// The value of an event's row. A deletion keeps only the key.
-    private func record(_ event: Event) throws(BackendError) -> [UInt8] {
-        var kept = event.kv
-        if event.type == .delete {
-            kept = KeyValue()
-            kept.key = event.kv.key
-        }
-        do {
-            return try kept.serializedBytes()
-        } catch {
-            throw flaw("revision \(event.kv.modRevision) cannot be encoded")
-        }
-    }
-
     /// Those of the base and those that the deltas name, in the order of their numbers. All have
     /// the whole of their time again; who was revoked since has no keys any more.
     private func scanLeases(
@@ -142,16 +108,12 @@ package final class PastView: BackendView {
         }
         var known = Set(rows.map(\.key))
         for id in try endedLeases() {
-            let lease = Lease(id: LeaseID(id), grantedTTL: PastView.shortestTTL)
+            let lease = Lease(id: LeaseID(id), grantedTTL: DeltaRows.shortestTTL)
             guard known.insert(lease.id.rowKey).inserted else { continue }
             rows.append((key: lease.id.rowKey, value: lease.row))
         }
         try deltas { delta throws(BackendError) in
-            let terms = Dictionary(delta.leases.map { ($0.id, $0.ttl) }) { first, _ in first }
-            for id in Set(delta.events.map(\.kv.lease)) where id != 0 {
-                // One that had ended before anybody could ask about it ends again soon.
-                let lease = Lease(id: LeaseID(id), grantedTTL: terms[id] ?? PastView.shortestTTL)
-                guard known.insert(lease.id.rowKey).inserted else { continue }
+            for lease in DeltaRows.leases(of: delta) where known.insert(lease.id.rowKey).inserted {
                 rows.append((key: lease.id.rowKey, value: lease.row))
             }
         }
@@ -172,13 +134,6 @@ package final class PastView: BackendView {
             return !isLater
         }
         return isLater ? leases : []
-    }
-
-    /// Seconds.
-    private static let shortestTTL: Int64 = 5
-
-    private func flaw(_ what: String) -> BackendError {
-        BackendError(kind: .corrupted, operation: "replay delta log", path: "", detail: what)
     }
 
     package func close() { base.close() }

@@ -31,3 +31,19 @@ extension SnapshotSummary {
         )
     }
 }
+
+extension SnapshotSummary {
+    /// Of a `StagedStore`, which belongs to no Raft log.
+    init(stagedAt revision: Int64, size: Int64, versionCount: Int) {
+        self.init(
+            size: size,
+            consistentIndex: LogIndex(rawValue: 0),
+            term: Term(rawValue: 0),
+            confState: nil,
+            revision: revision,
+            lastRow: nil,
+            versionCount: versionCount,
+            ignoredBuckets: []
+        )
+    }
+}

@@ -1,0 +1,72 @@
+import EtcdProto
+import Keyspace
+import SwiftProtobuf
+
+/// Turns the events of consecutive delta log segments into the rows that they were.
+struct DeltaRows {
+    /// Seconds, for a lease that expired before its TTL could be read.
+    static let shortestTTL: Int64 = 5
+
+    /// The last revision that has been turned into rows.
+    private(set) var reached: Int64
+    private var sub: Int64 = 0
+    private var rows = RecordRows()
+
+    init(after revision: Int64) {
+        reached = revision
+    }
+
+    /// Passes on the rows after `reached` and up to `limit`, until `body` returns false.
+    mutating func add(
+        _ delta: Delta,
+        upTo limit: Int64 = .max,
+        _ body: (RecordKey, _ value: [UInt8]) -> Bool
+    ) throws(BackendError) {
+        guard delta.last > reached, reached < limit else { return }
+        guard delta.first <= reached + 1 else {
+            throw Self.flaw("revision \(reached + 1) is missing before \(delta.first)")
+        }
+        let known = reached
+        for event in delta.events where event.kv.modRevision > known {
+            let main = event.kv.modRevision
+            guard main <= limit else { return }
+            guard main == reached || main == reached + 1 else {
+                throw Self.flaw("revision \(main) is out of sequence after \(reached)")
+            }
+            sub = main == reached ? sub + 1 : 0
+            reached = main
+            let row = RecordKey(Revision(main: main, sub: sub), isTombstone: event.type == .delete)
+            let (key, value) = (row.bytes, try Self.record(event))
+            if let refusal = rows.refusal(key.span, value.span) {
+                throw Self.flaw(refusal.description)
+            }
+            guard body(row, value) else { return }
+        }
+    }
+
+    /// The leases that a segment attaches keys to.
+    static func leases(of delta: Delta) -> [Lease] {
+        let terms = Dictionary(delta.leases.map { ($0.id, $0.ttl) }) { first, _ in first }
+        return Set(delta.events.map(\.kv.lease)).subtracting([0]).map { id in
+            Lease(id: LeaseID(id), grantedTTL: terms[id] ?? shortestTTL)
+        }
+    }
+
+    /// The value of an event's row. A deletion keeps only the key.
+    private static func record(_ event: Event) throws(BackendError) -> [UInt8] {
+        var kept = event.kv
+        if event.type == .delete {
+            kept = KeyValue()
+            kept.key = event.kv.key
+        }
+        do {
+            return try kept.serializedBytes()
+        } catch {
+            throw flaw("revision \(event.kv.modRevision) cannot be encoded")
+        }
+    }
+
+    static func flaw(_ what: String) -> BackendError {
+        BackendError(kind: .corrupted, operation: "replay delta log", path: "", detail: what)
+    }
+}

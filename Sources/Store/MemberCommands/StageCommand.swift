@@ -1,0 +1,115 @@
+import DiskIO
+import Keyspace
+import LMDBStore
+import Member
+import Server
+
+/// `snapshot stage`: the data of a standby.
+enum StageCommand {
+    static let stage = Command(
+        name: "snapshot stage",
+        operands: "DIR [DELTA...]",
+        operandCount: 1...Int.max,
+        meaning:
+            """
+            Load a snapshot into DIR, or apply delta log segments from `etcd-operator` to it, and \
+            print its revision. With neither, check DIR for damage. `snapshot restore DIR` then \
+            moves the data into place without copying it.
+            """,
+        flags: [
+            Flag("load", .text, "", "Snapshot file to load; DIR must not exist."),
+            Command.writeOut,
+        ],
+        examples: [
+            "etcd-member snapshot stage staged --load backup.db",
+            "etcd-member snapshot stage staged 1.delta 2.delta",
+        ]
+    ) { call throws(Fatal) in
+        let path = call.path(call.operand)
+        let segments = try PastCommand.paths(of: call)
+        let directory: StagedDirectory
+        if let snapshot = call.flags.nonEmpty("load") {
+            let file = try call.open(snapshot)
+            defer { file.close() }
+            directory = try StagedDirectory(path, loading: file, on: call.disk)
+        } else {
+            directory = try StagedDirectory(path, checksPages: segments.isEmpty, on: call.disk)
+        }
+        defer { directory.close() }
+        var store = directory.store
+        try inBackend { () throws(BackendError) in
+            for segment in segments { try store.apply(try DeltaFiles.read(segment, on: call.disk)) }
+            if store.needsCompaction { try store.compact() }
+        }
+        let revision = OutputRow.Value(
+            head: "revision",
+            json: "revision",
+            field: "Revision",
+            content: .number(store.revision)
+        )
+        StandardStream.output.write(OutputRow(values: [revision]).text(call.format))
+        return .stopped
+    }
+}
+
+/// A `StagedStore` on disk, locked against other processes.
+struct StagedDirectory {
+    let backend: LMDBBackend
+    let store: StagedStore
+    private let lock: any DiskLock
+
+    init(_ path: String, checksPages: Bool, on disk: any Disk) throws(Fatal) {
+        let size = try onDisk { () throws(DiskError) in try disk.status(path + "/data.mdb")?.size }
+        let notStaged = Fatal(
+            .corruption,
+            "\(path) holds no staged data",
+            remedy: "load a snapshot into a new directory with `snapshot stage --load`"
+        )
+        guard let size else { throw notStaged }
+        lock = try onDisk { () throws(DiskError) in try disk.lock(path + ".lock") }
+        let opened = try Self.open(path, size: size, checksPages: checksPages)
+        let found = try inBackend { () throws(BackendError) in try StagedStore(opened) }
+        guard let found else { throw notStaged }
+        (backend, store) = (opened, found)
+    }
+
+    init(_ path: String, loading file: any DiskFile, on disk: any Disk) throws(Fatal) {
+        try PastCommand.refuseDamaged(file)
+        let size = try onDisk { () throws(DiskError) in
+            guard try disk.status(path) == nil else {
+                throw DiskError(.alreadyExists, "create", path, reason: "it already exists")
+            }
+            try disk.createDirectory(path)
+            return try file.size()
+        }
+        lock = try onDisk { () throws(DiskError) in try disk.lock(path + ".lock") }
+        let opened = try Self.open(path, size: size, checksPages: false)
+        try inBackend { () throws(BackendError) in try opened.suspendSyncs() }
+        let summary = try SnapshotCommands.damaged { () throws(SnapshotError) in
+            try SnapshotFile.load(file, into: opened)
+        }
+        // The mark is written last, so that it is never durable without the rows.
+        store = try inBackend { () throws(BackendError) in
+            try opened.resumeSyncs()
+            return try StagedStore(opened, loaded: summary)
+        }
+        try onDisk { () throws(DiskError) in try disk.syncDirectory(path) }
+        backend = opened
+    }
+
+    private static func open(
+        _ path: String,
+        size: Int64,
+        checksPages: Bool
+    ) throws(Fatal) -> LMDBBackend {
+        let mapSize = max(Quota.mapSize(configured: 0), Int(clamping: size) * 2)
+        return try inBackend { () throws(BackendError) in
+            try LMDBBackend(directory: path, mapSize: mapSize, checksPages: checksPages)
+        }
+    }
+
+    func close() {
+        backend.close()
+        lock.release()
+    }
+}
