@@ -240,6 +240,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="EtcdSpecNotMet",namespace="n",cluster="c"}', value: 1}
 
+  - name: one standby follows its source, and one does not
+    interval: 1m
+    input_series:
+      - *operator
+      - {series: 'etcd_operator_phase{namespace="n",cluster="c",phase="Standby"}', values: 1x20}
+      - {series: 'etcd_operator_phase{namespace="n",cluster="d",phase="Standby"}', values: 1x20}
+      - series: 'etcd_operator_condition{namespace="n",cluster="c",type="Ready",status="False"}'
+        values: 1x20
+      - series: 'etcd_operator_condition{namespace="n",cluster="d",type="QuorumHealthy",status="False"}'
+        values: 1x20
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m}
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="EtcdStandbyBehind",namespace="n",cluster="c"}', value: 1}
+
   - name: backups fail
     interval: 1m
     input_series:

@@ -135,6 +135,10 @@ import Testing
         status.warnings = ["w"]
         status.tls = TLSStatus(mode: .auto, expiresAt: noon, rotation: "r")
         status.auth = AuthStatus(enabled: true, managed: true)
+        var standby = StandbyStatus(source: "prod/orders")
+        (standby.backup, standby.revision, standby.lagSeconds) = ("full-1", 7, 3)
+        (standby.time, standby.synced) = (Timestamp(seconds: 1), Timestamp(seconds: 2))
+        status.standby = standby
         status.adoption = AdoptionStatus(statefulSet: "etcd", stage: .complete, nextSteps: ["n"])
         status.selector = "a=b"
         status.serviceURL = "http://a.b.svc:2379"

@@ -13,7 +13,7 @@ import SystemClock
 /// It is a program of its own, as `BackupJob` is. What it leaves is `restore/state.json`.
 package struct RestoreJob: Sendable {
     private let state: StateDirectory
-    private let cluster: ClusterDirectory
+    let cluster: ClusterDirectory
     private let clocks: Clocks
     private let tools: any RecoveryTools
     private let programs: any ProgramStore
@@ -106,7 +106,7 @@ package struct RestoreJob: Sendable {
         }
     }
 
-    private func save(_ prepared: PreparedRestore) throws(OperatorError) {
+    func save(_ prepared: PreparedRestore) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try cluster.disk.replace(place.path + "/state.json", with: StateFile.encode(prepared))
         }
@@ -177,7 +177,7 @@ package struct RestoreJob: Sendable {
     }
 
     /// Refuses a snapshot that the engine would serve without authentication, or could not open.
-    private func checkEngine(
+    func checkEngine(
         canServe path: String,
         _ prepared: PreparedRestore
     ) async throws(OperatorError) {

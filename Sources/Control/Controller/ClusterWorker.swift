@@ -209,6 +209,7 @@ package actor ClusterWorker {
         seen.users = spec.users
         seen.runningStep = backgroundStep?.step
         seen.seedBuild = executor.preparedSeed.build
+        executor.standby.fill(&seen)
         // First, because the probes need the operator's certificate.
         if case .read(let known) = record {
             seen.certificates = await executor.certificates?.reconcile(known, at: now.wall)

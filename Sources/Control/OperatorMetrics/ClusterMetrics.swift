@@ -112,6 +112,9 @@ package enum ClusterMetrics {
             }
         },
         Metric("revision", "Latest revision of the key-value store.") { one($0.status.revision) },
+        Metric("standby_lag_seconds", "Time since a standby had all that its source has saved.") {
+            one($0.status.standby?.lagSeconds)
+        },
         Metric("db_size_bytes", "Size of the largest member database.") {
             one($0.status.dbSize)
         },

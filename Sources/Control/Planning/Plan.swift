@@ -22,6 +22,7 @@ package struct Plan: Hashable, Sendable {
     package enum Phase: String, Hashable, Sendable {
         case pending = "Pending"
         case bootstrapping = "Bootstrapping"
+        case standby = "Standby"
         case running = "Running"
         case recovering = "Recovering"
         case scaling = "Scaling"

@@ -23,6 +23,7 @@ package struct Planner {
         { $0.stop(&$1) },
         // Get members running.
         { cluster, _ in cluster.returnMisplacedDirectories() },
+        { $0.standBy(&$1) },
         { $0.bootstrap(&$1) },
         { $0.rollBack($1) },
         { $0.startStoppedMembers(&$1) },
@@ -73,6 +74,9 @@ package struct Planner {
         plan.notes = findings.notes
         plan.facts = facts
         plan.jobs = cluster.backupJobs(beside: plan.steps)
+        if let order = cluster.standbyOrder(beside: plan.steps), seen.backupsAbsence == nil {
+            plan.jobs.append(.follow(order))
+        }
         plan.dropsFetchedSnapshot = cluster.hasUnusedSnapshot
         return plan
     }

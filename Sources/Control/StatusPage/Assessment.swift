@@ -52,7 +52,7 @@ struct Assessment {
             if found.contains(where: { $0.condition.message == condition.message }) { return }
             found.append(Problem(severity: severity, title: title, condition: condition))
         }
-        if !isStopped, !isStarting {
+        if !isStopped, !isStarting, status.phase != "Standby" {
             check(.available, .false, .critical, "Clients cannot write")
             check(.available, .unknown, .critical, "Availability is unknown")
         }

@@ -164,6 +164,18 @@ extension MemberAgent {
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
             try await volumes.seed(seed, from: snapshot, token: token, in: record)
             _ = try await volumes.clearRecoveryWork()
+        case .stageStandby(var fetched, let sha256, let record):
+            if fetched != nil, try volume.sha256(of: volume.receivedPath) != sha256 {
+                throw OperatorError(.state, "the file changed on its way to \(member)")
+            }
+            fetched?.snapshot = AgentVolume.receivedSnapshot
+            result.standby = try await volumes.stage(fetched, for: member, in: record)
+            _ = try await volumes.clearRecoveryWork()
+        case .promoteStandby(let point, let record, let rootUsers):
+            let memory = MemoryFiles(directory: volume.directory)
+            defer { memory.removeRootUsers() }
+            if let rootUsers { try memory.store(rootUsers: rootUsers) }
+            try await volumes.promote(point, in: record)
         case .clearSeed(let record):
             try checkIsSeed(member, in: record)
             result.flag = try await volumes.clearSeed(member)

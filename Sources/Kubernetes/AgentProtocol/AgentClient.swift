@@ -73,7 +73,8 @@ package final class AgentClient: AgentConnection {
     ) async throws(OperatorError) -> OrderResult {
         let timeout: Duration =
             switch order {
-            case .salvage, .seed, .transfer(.download): .seconds(1800)
+            case .salvage, .seed, .transfer(.download), .stageStandby, .promoteStandby:
+                .seconds(1800)
             case .readSnapshot, .walEnd, .isAuthenticationEnabled: .seconds(120)
             case .clusterVersion, .verifyWAL, .clearSeed, .clearRecoveryWork: .seconds(120)
             case .updateCopy, .replaceCertificates: .seconds(3)

@@ -54,6 +54,12 @@ package enum Order: Sendable, Codable {
     /// Leaves exactly these files in the directory that `AgentReport.certificates` names.
     case replaceCertificates(files: [CertificateFile])
 
+    /// Sets `standby`, if there is data. With `fetched`, applies the received file, if it has this
+    /// hash.
+    case stageStandby(fetched: PreparedRestore?, sha256: String?, record: ClusterRecord)
+    /// `rootUsers` is as for `seed`.
+    case promoteStandby(point: StandbyPoint, record: ClusterRecord, rootUsers: SecretText?)
+
     /// Sorts the orders of all operators that a cluster has had.
     package struct Serial: Hashable, Comparable, Sendable, Codable {
         package var epoch: UInt64
@@ -86,6 +92,7 @@ package struct OrderResult: Sendable, Codable {
     package var sha256: String?
     package var size: Int64?
     package var job: WorkReport.Job?
+    package var standby: StandbyPoint?
 
     package init() {}
 

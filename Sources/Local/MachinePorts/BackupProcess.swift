@@ -60,6 +60,9 @@ package struct BackupProcess: BackupWork {
         case .rewind(let order):
             let text = String(decoding: JSON.encode(order, pretty: false), as: UTF8.self)
             try await run("rewind", ["--order", text])
+        case .follow(let order):
+            let text = String(decoding: JSON.encode(order, pretty: false), as: UTF8.self)
+            try await run("stand-by", ["--order", text])
         case .drill: try await run("verify", ["latest", "--restore", "--scheduled"], niceness: 19)
         }
     }

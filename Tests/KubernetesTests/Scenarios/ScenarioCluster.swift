@@ -8,7 +8,7 @@ struct ScenarioCluster: Sendable {
     static let selector = "etcd-operator.dev/cluster=quickstart"
 
     let namespace: ScenarioNamespace
-    private let writer: ScenarioWriter
+    let writer: ScenarioWriter
 
     private init(name: String, followsSecrets: Bool) {
         let namespace = ScenarioNamespace(name: name)
@@ -59,7 +59,13 @@ struct ScenarioCluster: Sendable {
         }
         writing.cancel()
         await writing.value
-        try await namespace.kubectl("delete", "namespace", namespace.name, "--wait=false")
+        try await namespace.kubectl(
+            "delete",
+            "namespace",
+            namespace.name,
+            "--wait=false",
+            "--ignore-not-found"
+        )
     }
 
     /// Prints how long `body` took, then checks that writes succeed and none was lost.

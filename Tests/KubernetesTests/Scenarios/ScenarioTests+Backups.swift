@@ -9,7 +9,7 @@ import Testing
 
 extension ScenarioTests {
     /// The address of the bridge that .ci/kube-lab creates. The tests run in its network.
-    private static let labAddress = "10.200.0.1"
+    static let labAddress = "10.200.0.1"
 
     /// Every write before the restore's target, or before the last flush, must survive.
     @Test(.gateScenarios, .kubeLab)

@@ -21,6 +21,12 @@ final class ScenarioWriter: Sendable {
 
     var count: Int { acknowledged.withLock { $0.count } }
 
+    /// The keys that were acknowledged, in order.
+    var keys: [String] { acknowledged.withLock { $0 } }
+
+    /// When each key was acknowledged.
+    let times = Mutex<[String: ContinuousClock.Instant]>([:])
+
     /// Stops expecting the writes that were acknowledged after the first `count`, up to now.
     func forget(after count: Int) {
         acknowledged.withLock { $0.removeLast($0.count - count) }
@@ -38,6 +44,7 @@ final class ScenarioWriter: Sendable {
             request.value = request.key
             do {
                 _ = try await client.put(request, timeout: .seconds(2))
+                times.withLock { $0[key] = .now }
                 acknowledged.withLock { $0.append(key) }
             } catch {
                 // A connection to a dead node stays open, so let the Service choose again.
@@ -55,8 +62,8 @@ final class ScenarioWriter: Sendable {
         try await eventually("a write is acknowledged", within: .seconds(60)) { count > before }
         let expected = acknowledged.withLock { $0 }
         var request = RangeRequest()
-        request.key = Data([0])
-        request.rangeEnd = Data([0])
+        request.key = Data("key-".utf8)
+        request.rangeEnd = Data("key.".utf8)
         var found: Set<String> = []
         try await eventually("the keys can be read", within: .seconds(60)) {
             let client = await connect()

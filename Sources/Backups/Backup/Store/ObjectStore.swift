@@ -12,6 +12,9 @@ package protocol ObjectStore {
     /// Every object below a folder, in order of names.
     func list(_ folder: String) throws(StoreError) -> [StoredObject]
 
+    /// The objects below a folder whose names begin with a prefix there, in order of names.
+    func list(_ folder: String, startingWith prefix: String) throws(StoreError) -> [StoredObject]
+
     /// Stores all of a file; nobody sees a part of it under this name.
     ///
     /// - Parameter progress: Told how many bytes the store has by now.
@@ -103,6 +106,13 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ObjectStore {
+    package func list(
+        _ folder: String,
+        startingWith prefix: String
+    ) throws(StoreError) -> [StoredObject] {
+        try list(folder).filter { $0.name.hasPrefix("\(folder)/\(prefix)") }
+    }
+
     package func remove(_ names: [String]) throws(StoreError) {
         for name in names { try remove(name) }
     }

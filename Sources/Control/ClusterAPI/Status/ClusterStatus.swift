@@ -49,6 +49,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var auth: AuthStatus?
     /// Nil unless a StatefulSet is being adopted, or `spec.adopt` still names one.
     package var adoption: AdoptionStatus?
+    /// Nil unless the cluster is a standby.
+    package var standby: StandbyStatus?
 
     package init(
         phase: String = "Pending",

@@ -106,6 +106,12 @@ final class BackupScheduler {
             deltaLogBackoff = ranLong ? .seconds(1) : min(deltaLogBackoff * 2, .seconds(60))
             return failure(.logEnded, error, backoff: deltaLogBackoff)
         case .fetch(let restore): return await evaluateFetch(of: restore, error)
+        case .follow:
+            // The planner reports a failure that the job recorded, and backs off after it.
+            guard let error, await backups?.preparedRestore()?.failure == nil else {
+                return Completion()
+            }
+            return failure(.standbyBehind, error, backoff: .seconds(5))
         case .rewind(let order):
             if let error { return failure(.rewindFailed, error, backoff: .seconds(20)) }
             let message = "rewind \(order.restore.id) of user \(order.user) is done"

@@ -143,7 +143,7 @@ extension ClusterWorker {
         case .restart(let member): observer[member].recordRestart()
         // The new configuration gets its own time before the member is replaced.
         case .reconfigure(let member, _): observer[member].resetTimers(at: clocks.monotonicNow())
-        case .retireOld: unstartedSeed = knownRecord?.members.first?.name
+        case .retireOld, .promoteStandby: unstartedSeed = knownRecord?.members.first?.name
         default: break
         }
         if step.isMutation { await reporter.journal(step, reason, change, result: "done") }
@@ -243,7 +243,8 @@ extension Step {
     /// Reads or rewrites a whole database, during which a member may not respond.
     fileprivate var runsInBackground: Bool {
         switch self {
-        case .defragment, .compact, .compareHashes, .saveReplacedData, .prepareSeed: true
+        case .defragment, .compact, .compareHashes, .saveReplacedData, .prepareSeed, .stageStandby:
+            true
         default: false
         }
     }
@@ -251,7 +252,7 @@ extension Step {
     /// Blocks the reconcile for a time that grows with the database.
     fileprivate var copiesData: Bool {
         switch self {
-        case .salvage, .makeRoom, .buildSeed, .retireOld: true
+        case .salvage, .makeRoom, .buildSeed, .retireOld, .promoteStandby: true
         default: false
         }
     }
@@ -260,5 +261,8 @@ extension Step {
         self == .enableAuthentication || self == .updateRootUsers || self == .disableAuthentication
     }
 
-    fileprivate var isMutation: Bool { self != .compareHashes }
+    fileprivate var isMutation: Bool {
+        guard case .stageStandby(let fetched) = self else { return self != .compareHashes }
+        return fetched?.standby?.isSnapshot == true
+    }
 }

@@ -47,6 +47,7 @@ extension Executor {
             record.sourceFolder = planned.sourceFolder
         }
         record.predecessors = predecessors
+        if cluster.spec.standby != nil { record.isStandby = true }
         complete(&record)
         do throws(OperatorError) {
             try await volumes.initialize(uid: uid)
@@ -67,22 +68,7 @@ extension Executor {
         _ seen: Observation,
         with restore: Recovery? = nil
     ) async throws(OperatorError) {
-        let spec = record.applied.spec
-        let pinned = try programs.pin(programs.path(for: spec))
-        let slots = try await runtime.confirmPlacement(of: record)
-        var started = record
-        started.place(in: slots)
-        let flags = MemberFlags(record: started, spec: spec)
-        for member in started.members {
-            let launch = LaunchRecord(
-                program: pinned.program,
-                sha256: pinned.sha256,
-                arguments: flags.arguments(member),
-                spec: spec,
-                trustHash: seen.trustHash
-            )
-            started.update(member.name) { $0.launch = launch }
-        }
+        var started = try await configured(record, seen)
         started.phase = .started
         started.recovery = restore
         if restore != nil { started.buildWithoutSurvivor(nonce: newUID()) }
@@ -90,5 +76,29 @@ extension Executor {
         try await records.save(started)
         await runtime.reserve(started)
         record = started
+    }
+
+    /// The record of a planned cluster, with what its members are to be started with.
+    func configured(
+        _ record: ClusterRecord,
+        _ seen: Observation,
+        confirmsPlacement: Bool = true
+    ) async throws(OperatorError) -> ClusterRecord {
+        let spec = record.applied.spec
+        let pinned = try programs.pin(programs.path(for: spec))
+        var next = record
+        if confirmsPlacement { next.place(in: try await runtime.confirmPlacement(of: record)) }
+        let flags = MemberFlags(record: next, spec: spec)
+        for member in next.members {
+            let launch = LaunchRecord(
+                program: pinned.program,
+                sha256: pinned.sha256,
+                arguments: flags.arguments(member),
+                spec: spec,
+                trustHash: seen.trustHash
+            )
+            next.update(member.name) { $0.launch = launch }
+        }
+        return next
     }
 }

@@ -18,6 +18,7 @@ package struct Executor: Sendable {
     let newUID: @Sendable () -> String
     let logger: Logger
     let preparedSeed = PreparedSeed()
+    let standby = StandbyMemory()
 
     package init(
         records: any Records,
@@ -207,6 +208,9 @@ package struct Executor: Sendable {
         case .reserveSeed: try await changeMembers(&record) { $0.reserveSeed(at: clocks.wallNow()) }
         case .prepareSeed(let prepared, let model):
             return try await prepareSeed(from: prepared, like: model, record, seen)
+        case .stageStandby(let fetched): return try await stageStandby(fetched, record)
+        case .promoteStandby(let caveat):
+            return try await promoteStandby(caveat: caveat, &record, seen)
         case .releaseSeed: return try await releaseSeed(&record)
         case .beginRestore(let prepared): try await beginRestore(prepared, &record, seen)
         case .beginRecovery: try await beginRecovery(&record, seen)

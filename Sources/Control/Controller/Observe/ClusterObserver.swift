@@ -121,7 +121,9 @@ final class ClusterObserver {
         }
         history.fill(&seen)
         seen.fleet = fleet.observe(seen, record)
-        if restoreWithSnapshot(seen) != nil { seen.fetching = await backups?.fetchProgress() }
+        if restoreWithSnapshot(seen) != nil || record.isStandby == true {
+            seen.fetching = await backups?.fetchProgress()
+        }
         return Report(seen: seen, exits: exits, reusedProbes: reuses)
     }
 

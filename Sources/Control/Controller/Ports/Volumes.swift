@@ -172,6 +172,9 @@ package protocol Volumes: VolumeReader {
     /// Nil if the trash cannot be read, so that a restore saves the old data before it builds.
     var replacedData: (any ReplacedData)? { get }
 
+    /// Nil if the runtime supports no standby.
+    var standbyData: (any StandbyData)? { get }
+
     /// Hands the snapshot that a restore salvaged, if any, to the next backup, or a deferred
     /// salvage to `replacedData` (safety rule 8).
     func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError)
@@ -194,6 +197,8 @@ package protocol Volumes: VolumeReader {
 
 extension Volumes {
     package var replacedData: (any ReplacedData)? { nil }
+
+    package var standbyData: (any StandbyData)? { nil }
 
     package func releaseSeed(_ member: String) async throws(OperatorError) -> Bool {
         try await clearSeed(member)

@@ -14,6 +14,8 @@ package enum BackgroundJob: Hashable, Sendable, Codable {
     case drill
     /// Put one user's keys back.
     case rewind(RewindOrder)
+    /// Fetch what a standby lacks from its source's store.
+    case follow(StandbyOrder)
 
     /// A cluster runs one job of each kind at a time.
     package enum Kind: Hashable, Sendable {
@@ -28,7 +30,7 @@ package enum BackgroundJob: Hashable, Sendable, Codable {
         switch self {
         case .take, .checkStore: .upkeep
         case .writeDeltaLog: .following
-        case .fetch: .fetching
+        case .fetch, .follow: .fetching
         case .drill: .drilling
         case .rewind: .rewinding
         }
@@ -42,6 +44,7 @@ extension BackgroundJob: CustomStringConvertible {
         case .checkStore: "check the backup store"
         case .writeDeltaLog: "start the delta log"
         case .fetch(let restore): "fetch the snapshot for restore \(restore.id)"
+        case .follow: "fetch the changes of the standby's source"
         case .drill: "run a restore drill"
         case .rewind(let order): "rewind the keys of user \(order.user) (\(order.restore.id))"
         }

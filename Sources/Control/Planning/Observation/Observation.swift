@@ -74,6 +74,10 @@ package struct Observation: Hashable, Sendable {
     /// needs none.
     package var seedAbsence: Absence?
     package var seedBuild: SeedBuild?
+    /// Nil until this operator has looked at a standby's volume.
+    package var staged: StagedData?
+    /// When this operator first saw `spec.standby.promote`; nil while that is not true.
+    package var promotionAsked: Timestamp?
     /// Members ignore that their data has authentication enabled; nil if unknown.
     package var isAuthenticationIgnored: Bool?
     /// Nil if the cluster shows no sign of authentication or TLS.

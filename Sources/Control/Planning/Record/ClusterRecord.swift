@@ -53,6 +53,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var users: [String: UserRecord]?
     /// Nil unless the cluster came from a StatefulSet.
     package var adoption: Adoption?
+    /// True for a standby until its promotion, and otherwise nil.
+    package var isStandby: Bool?
     /// Set while the cluster is being rebuilt.
     package var recovery: Recovery?
     /// Set while a requested restore prepares the cluster that replaces this one.
@@ -96,7 +98,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         case unmanagedVoters = "strangers"
         case recovery, restores, lastDataLoss, predecessors, rollout, defaults, accepted, applied
         case retiringTLS, source, sourceFolder, reservedSeed, replaced, objectDefaults, adoption
-        case users
+        case users, isStandby
     }
 
     /// A member's address and its pair of ports within a block. A removed member frees its slot,

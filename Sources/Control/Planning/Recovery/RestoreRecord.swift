@@ -85,6 +85,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     package var failures = 0
     /// The generation of the spec when this attempt started; nil if unknown.
     package var generation: Int64?
+    /// Set if this was fetched for a standby.
+    package var standby: StandbyUpdate?
 
     package init(_ wanted: ClusterSpec.Restore, tried: Timestamp) {
         id = wanted.id

@@ -29,7 +29,17 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
         let why = "spec.adopt.action is Cancel, and the adoption has not begun"
         return findings.refuse(.adoptionCanceled, why).plan
     }
-    return allocate(seen.spec, because: "the cluster is new").plan
+    guard let standby = seen.spec.standby else {
+        return allocate(seen.spec, because: "the cluster is new").plan
+    }
+    // The manifest of a promoted cluster may be applied again after that cluster is lost.
+    guard !standby.promote else {
+        let why =
+            "cannot create a standby that is already promoted: it may have newer backups than its "
+            + "source; replace spec.standby with spec.restore, or set spec.standby.promote to false"
+        return findings.refuse(.standbyRefused, why).plan
+    }
+    return Proposal.act(.allocate(members: 1), because: "the cluster is new", .standby).plan
 }
 
 /// An adopted cluster is recorded as it is; `scale` then replaces its members.

@@ -44,7 +44,9 @@ extension ClusterView {
         let why = "the cluster is being deleted"
         if let stop = stopAll(because: why, .deleting) { return stop }
         // These steps write to the cluster's directory, and would create it again.
-        if let step = seen.runningStep, step.savesReplacedData || step.preparesSeed {
+        if let step = seen.runningStep,
+            step.savesReplacedData || step.preparesSeed || step.stagesStandby
+        {
             return .wait(for: step.end, because: why, .deleting)
         }
         return .act(.discard, because: why, .deleting)

@@ -25,6 +25,7 @@ extension ClusterStatus {
             health += "; the operator only restarts exited members, because \(seen.refusal ?? "")"
         }
         let isStopped = [.stopped, .hibernated, .deleting].contains(plan.phase)
+        let isStandby = plan.phase == .standby
         let phase = plan.phase.rawValue
         let unserved: Condition.Status = mayServe ? .unknown : .false
 
@@ -39,7 +40,7 @@ extension ClusterStatus {
         if isAvailable {
             let full: ConditionValue? = seen.quotaAlarm.map { (.false, $0.reason, $0.message) }
             set(.available, full ?? (.true, .serving, health), at: now)
-        } else if isStopped {
+        } else if isStopped || isStandby {
             set(.available, unserved, reason: phase, message: health, at: now)
         } else {
             set(.available, (unserved, mayServe ? .refused : .notServing, health), at: now)
@@ -60,11 +61,13 @@ extension ClusterStatus {
         set(.degraded, degraded, at: now)
 
         let next = plan.waitingFor.map { "waiting for \($0)" } ?? plan.steps.first?.description
+        // Following its source is a standby's steady state.
+        let isSteady = isStandby && !plan.notes.contains { $0.weight == .underway }
         set(
             .progressing,
-            plan.isChanging ? .true : .false,
+            plan.isChanging && !isSteady ? .true : .false,
             reason: phase,
-            message: next ?? "",
+            message: isSteady ? "" : next ?? "",
             at: now
         )
         set(.specMissing, seen.specMissing, at: now)
@@ -77,6 +80,8 @@ extension ClusterStatus {
             set(.ready, (.false, blocker.reason, blocker.message), at: now)
         } else if isAvailable, healthy == voters, failure == nil, !seen.isBeingRebuilt {
             set(.ready, (.true, .asSpecified, health), at: now)
+        } else if isStandby, standby?.synced != nil, failure == nil, seen.promotionAsked == nil {
+            set(.ready, .true, reason: phase, message: "ready to be promoted", at: now)
         } else {
             set(.ready, .false, reason: phase, message: failure ?? plan.reason, at: now)
         }

@@ -26,6 +26,7 @@ package func status(
         // Keep the ID as evidence that a cluster existed if its record is lost (safety rule 11).
         status.clusterID = previous?.clusterID
     }
+    status.standby = StandbyView(seen)?.status
     status.setConditions(seen, plan, failure)
     status.backup = seen.backupStatus
     status.restore = seen.restoreStatus

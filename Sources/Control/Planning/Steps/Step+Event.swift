@@ -56,6 +56,8 @@ extension Step {
         case .dropRestore: .restoreDropped
         case .buildSeed: .seedBuilt
         case .retireOld: .recovered
+        case .stageStandby(let fetched): fetched?.standby?.isSnapshot == true ? .standbyLoaded : nil
+        case .promoteStandby: .standbyPromoted
         }
     }
 }

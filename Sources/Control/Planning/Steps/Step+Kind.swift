@@ -60,6 +60,8 @@ extension Step {
         case .dropRestore: "DropRestore"
         case .buildSeed: "CreateSeedMember"
         case .retireOld: "RetireOldMembers"
+        case .stageStandby: "UpdateStandby"
+        case .promoteStandby: "PromoteStandby"
         }
     }
 
@@ -84,7 +86,7 @@ extension Step {
             .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed, .retireOld, .saveReplacedData,
             .skipReplacedData, .enableAuthentication, .updateRootUsers, .disableAuthentication,
             .reserveSeed, .prepareSeed, .releaseSeed, .releaseReplacedMembers, .deferSalvage,
-            .enableDowngrade, .cancelDowngrade, .setAdoptionStage:
+            .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .stageStandby, .promoteStandby:
             nil
         }
     }

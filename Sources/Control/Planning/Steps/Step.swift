@@ -129,6 +129,13 @@ package enum Step: Hashable, Sendable {
     /// Give up the Pods that were kept for a restore's safety backup.
     case releaseReplacedMembers(restore: String)
 
+    // Standby.
+
+    /// Apply what was fetched to a standby's data; with nil, check that data.
+    case stageStandby(PreparedRestore?)
+    /// Make that data the first member's. The caveat says what it may lack.
+    case promoteStandby(caveat: String?)
+
     /// It is complete only when a process has exited.
     var endsProcess: Bool {
         switch self {
@@ -155,7 +162,7 @@ package enum Step: Hashable, Sendable {
             .retireOld, .saveReplacedData, .skipReplacedData, .enableAuthentication,
             .updateRootUsers, .disableAuthentication, .reserveSeed, .prepareSeed, .releaseSeed,
             .makeRoom, .releaseReplacedMembers, .deferSalvage, .enableDowngrade, .cancelDowngrade,
-            .setAdoptionStage:
+            .setAdoptionStage, .stageStandby, .promoteStandby:
             false
         }
     }

@@ -28,20 +28,32 @@ package struct MemberTools: RecoveryTools {
             ],
             log: copy.folder + "/salvage.log"
         )
+        let revision = try Self.revision(in: output, of: "snapshot salvage")
+        return Recovery.Salvaged(snapshot: snapshot, hasHash: true, revision: revision, bump: 0)
+    }
+
+    package func stage(
+        _ directory: String,
+        snapshot: String?,
+        segment: String?,
+        log: String
+    ) async throws(OperatorError) -> Int64 {
+        var arguments = ["snapshot", "stage", directory, "--write-out=json"]
+        if let snapshot { arguments.append("--load=\(snapshot)") }
+        if let segment { arguments.append(segment) }
+        let output = try await runner.run(programs.embeddedPath, arguments, log: log)
+        return try Self.revision(in: output, of: "snapshot stage")
+    }
+
+    private static func revision(in output: String, of command: String) throws(OperatorError)
+        -> Int64
+    {
         guard let line = output.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
-            let result = try? JSON.decode(SalvageResult.self, from: Array(line.utf8))
+            let result = try? JSON.decode(ToolResult.self, from: Array(line.utf8))
         else {
-            throw OperatorError(
-                .process,
-                "`snapshot salvage` printed no result: \(output.suffix(300))"
-            )
+            throw OperatorError(.process, "`\(command)` printed no result: \(output.suffix(300))")
         }
-        return Recovery.Salvaged(
-            snapshot: snapshot,
-            hasHash: true,
-            revision: result.revision,
-            bump: 0
-        )
+        return result.revision
     }
 
     package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
@@ -55,7 +67,7 @@ package struct MemberTools: RecoveryTools {
         return help.contains("set-root-users")
     }
 
-    private struct SalvageResult: Decodable {
+    private struct ToolResult: Decodable {
         let revision: Int64
     }
 

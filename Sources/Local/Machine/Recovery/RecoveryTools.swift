@@ -16,6 +16,26 @@ package protocol RecoveryTools: Sendable {
 
     /// Creates the data directory of a single-member cluster from a snapshot.
     func restore(_ member: FirstMember) async throws(OperatorError)
+
+    /// Loads a snapshot into a new directory, or applies a delta log segment to it. With neither,
+    /// checks it, and throws `.damaged` if it is. Returns the directory's revision.
+    func stage(
+        _ directory: String,
+        snapshot: String?,
+        segment: String?,
+        log: String
+    ) async throws(OperatorError) -> Int64
+}
+
+extension RecoveryTools {
+    package func stage(
+        _ directory: String,
+        snapshot: String?,
+        segment: String?,
+        log: String
+    ) async throws(OperatorError) -> Int64 {
+        throw OperatorError(.refused, "these tools support no standby", at: directory)
+    }
 }
 
 /// A copy of a survivor's data.

@@ -31,7 +31,7 @@ struct BackupCommands: ParsableCommand {
         subcommands: [
             BackupCreate.self, BackupList.self, BackupDescribe.self, BackupVerify.self,
             BackupExport.self, BackupCat.self, BackupDiff.self, BackupDelete.self,
-            BackupPrepare.self, BackupLook.self,
+            BackupPrepare.self, BackupStandBy.self, BackupLook.self,
             BackupFollow.self, BackupRewind.self,
         ]
     )

@@ -1,0 +1,120 @@
+import ClusterAPI
+import Planning
+import Synchronization
+
+/// What this operator knows about a standby. Without it, a new one checks the volume again.
+final class StandbyMemory: Sendable {
+    let staged = Mutex<StagedData?>(nil)
+    private let promotionAsked = Mutex<Timestamp?>(nil)
+
+    func fill(_ seen: inout Observation) {
+        seen.staged = staged.withLock { $0 }
+        let (isAsked, now) = (seen.spec.standby?.promote == true, seen.now.wall)
+        seen.promotionAsked = promotionAsked.withLock { time in
+            time = isAsked ? min(time ?? now, now) : nil
+            return time
+        }
+    }
+
+    func update(at now: Timestamp, _ change: (inout StagedData) -> Void) {
+        var data = staged.withLock { $0 } ?? StagedData(at: now)
+        data.at = now
+        change(&data)
+        staged.withLock { [data] in $0 = data }
+    }
+
+    func recordFailure(_ error: OperatorError, at now: Timestamp) {
+        update(at: now) { data in
+            data.checked = nil
+            data.failure = error.description
+            data.failures += 1
+        }
+    }
+}
+
+/// The steps of a standby.
+extension Executor {
+    private var standbyData: any StandbyData {
+        get throws(OperatorError) {
+            if let data = volumes.standbyData { return data }
+            throw OperatorError(.refused, "this runtime supports no standby", at: "spec.standby")
+        }
+    }
+
+    /// Runs beside reconciles, and changes nothing but the standby's data.
+    func stageStandby(
+        _ fetched: PreparedRestore?,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) -> Outcome {
+        let member = record.members[0].name
+        let update = fetched?.standby
+        let point: StandbyPoint?
+        do throws(OperatorError) {
+            if update?.isSnapshot == true { try await volumes.stamp(member, in: record) }
+            point = try await standbyData.stage(fetched, for: member, in: record)
+        } catch {
+            standby.recordFailure(error, at: clocks.wallNow())
+            throw error
+        }
+        let now = clocks.wallNow()
+        standby.update(at: now) { data in
+            data.point = point
+            guard let update else {
+                data.checked = now
+                return
+            }
+            (data.updated, data.failure, data.failures) = (now, nil, 0)
+            if update.isComplete, point == update.point { data.synced = update.order.asked }
+        }
+        // Changes arrive every few seconds, and would flood the journal.
+        guard let fetched, update?.isSnapshot == true else { return .unchanged }
+        return .changed(from: fetched.source, to: "\(member), at revision \(fetched.revision)")
+    }
+
+    func promoteStandby(
+        caveat: String?,
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        guard record.isStandby == true else { return .unchanged }
+        // An earlier attempt may have built the data, for the address that the member has now.
+        let isBuilt = seen.members.first?.directory == .intact
+        var next = try await configured(record, seen, confirmsPlacement: !isBuilt)
+        if !isBuilt {
+            guard let point = seen.staged?.point else { return .notYet("the standby has no data") }
+            let now = clocks.wallNow()
+            next.beginPromotion(
+                from: point,
+                asked: seen.promotionAsked ?? now,
+                caveat: caveat,
+                at: now
+            )
+            try await records.save(next)
+            record = next
+            try await buildPromotedMember(from: point, record)
+        }
+        try await changeMembers(&record) { promoted in
+            promoted = next
+            promoted.finishPromotion()
+        }
+        await runtime.reserve(record)
+        let source = record.restores?.last?.source ?? ""
+        return .changed(from: source, to: "cluster \(record.clusterID)")
+    }
+
+    private func buildPromotedMember(
+        from point: StandbyPoint,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) {
+        do throws(OperatorError) {
+            if record.accepted.spec.auth.enabled == true {
+                guard let passwords else { throw OperatorError.authUnsupported }
+                _ = try await passwords.save(for: record.accepted.spec.auth)
+            }
+            try await standbyData.promote(point, in: record)
+        } catch {
+            standby.recordFailure(error, at: clocks.wallNow())
+            throw error
+        }
+    }
+}

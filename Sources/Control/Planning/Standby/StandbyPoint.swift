@@ -1,0 +1,97 @@
+package import ClusterAPI
+
+/// What a standby's data is: a full backup of the source, and the delta log up to a revision.
+package struct StandbyPoint: Hashable, Sendable, Codable {
+    /// The source, as `namespace/name`.
+    package var source: String
+    package var uid: String
+    package var incarnation: Int
+    package var backup: String
+    package var backupTime: Timestamp
+    /// The backup's count of changes to users and roles; nil if the source has none (etcd 3.4).
+    package var authRevision: UInt64?
+    /// The delta log belongs to another history than the backup, and must not be applied to it.
+    package var isDetached = false
+    /// The source has changed users or roles since the backup.
+    package var hasOldUsers = false
+    package var revision: Int64
+    /// When the source saved `revision`.
+    package var time: Timestamp
+
+    package init(
+        source: String,
+        uid: String,
+        incarnation: Int,
+        backup: String,
+        revision: Int64,
+        time: Timestamp
+    ) {
+        self.source = source
+        self.uid = uid
+        self.incarnation = incarnation
+        self.backup = backup
+        backupTime = time
+        self.revision = revision
+        self.time = time
+    }
+}
+
+/// Asks for what a standby lacks. All times are by the operator's clock.
+package struct StandbyOrder: Hashable, Sendable, Codable {
+    /// The job's progress while it is not known to have anything to download.
+    package static let listing = "listing the source's backups"
+
+    /// Nil if the standby has no data.
+    package var staged: StandbyPoint?
+    /// `StagedData.at`. The result is void once that has changed.
+    package var stagedAt: Timestamp
+    package var asked: Timestamp
+    /// Carries the time of the last sync from one result to the next.
+    package var synced: Timestamp?
+    /// A promotion waits for the result.
+    package var isFinal = false
+
+    package init(staged: StandbyPoint?, stagedAt: Timestamp, asked: Timestamp) {
+        self.staged = staged
+        self.stagedAt = stagedAt
+        self.asked = asked
+    }
+}
+
+/// What was fetched for a `StandbyOrder`. It is part of a `PreparedRestore`, which names the file.
+package struct StandbyUpdate: Hashable, Sendable, Codable {
+    package var order: StandbyOrder
+    /// The standby's data with the file applied; nil if nothing was fetched.
+    package var point: StandbyPoint?
+    /// The file is a snapshot, which replaces the data. Otherwise it is a delta log segment.
+    package var isSnapshot = false
+    /// The store had nothing beyond `point`.
+    package var isComplete = false
+    /// What the store has that the standby cannot follow.
+    package var warning: String?
+
+    package init(_ order: StandbyOrder) {
+        self.order = order
+    }
+}
+
+/// What this operator last found on a standby's volume. A new operator looks again.
+package struct StagedData: Hashable, Sendable {
+    /// Nil if there is no data.
+    package var point: StandbyPoint?
+    /// When the last step ended.
+    package var at: Timestamp
+    /// When the data was last checked for damage; nil if it must be, because a step has failed.
+    package var checked: Timestamp?
+    /// When an update was last applied.
+    package var updated: Timestamp?
+    /// When the order was given that last brought everything in the store.
+    package var synced: Timestamp?
+    /// The last failure and the number in a row, until an update succeeds.
+    package var failure: String?
+    package var failures = 0
+
+    package init(at: Timestamp) {
+        self.at = at
+    }
+}

@@ -1,0 +1,142 @@
+import ClusterAPI
+
+/// How far a standby is, from the last step on its data and the last fetch from its source.
+struct StandbyView {
+    /// How often the source's store is read.
+    static let interval = Duration.seconds(5)
+    /// Beyond this lag, the standby is not ready.
+    static let maxLag = Duration.seconds(300)
+    /// How often the data is checked for damage.
+    private static let checkInterval = Duration.seconds(3600)
+    /// How long a promotion waits for a store that does not respond.
+    private static let storeTimeout = Duration.seconds(30)
+
+    private let seen: Observation
+    let source: String
+
+    /// Nil unless the cluster is a standby.
+    init?(_ seen: Observation) {
+        guard case .read(let record) = seen.record, record.isStandby == true,
+            let standby = seen.spec.standby
+        else { return nil }
+        self.seen = seen
+        source = "\(standby.source(in: record.namespace))"
+    }
+
+    private var now: Timestamp { seen.now.wall }
+
+    /// True if the clock was set back, so that nothing waits for it.
+    private func hasPassed(_ delay: Duration, since time: Timestamp) -> Bool {
+        now < time || now.since(time) >= delay
+    }
+
+    /// Nil if the volume has no data of this source, or has not been looked at.
+    var point: StandbyPoint? { seen.staged?.point.flatMap { $0.source == source ? $0 : nil } }
+
+    /// The last fetch, unless the data has been touched since it was ordered.
+    private var result: PreparedRestore? {
+        guard let order = seen.prepared?.standby?.order, order.stagedAt == seen.staged?.at,
+            order.staged == point
+        else { return nil }
+        return seen.prepared
+    }
+
+    /// What has been fetched and not applied.
+    var pending: PreparedRestore? {
+        result.flatMap { $0.failure == nil && $0.standby?.point?.source == source ? $0 : nil }
+    }
+
+    /// When the standby last had everything in the store; nil if that is unknown.
+    var synced: Timestamp? {
+        guard let point else { return nil }
+        var times: [Timestamp?] = [seen.staged?.synced]
+        if let update = seen.prepared?.standby, update.order.staged?.source == point.source {
+            times.append(update.order.synced)
+            if update.isComplete, update.point == nil, update.order.staged == point {
+                times.append(update.order.asked)
+            }
+        }
+        return times.compactMap(\.self).filter { $0 <= now }.max()
+    }
+
+    var lag: Duration? { synced.map { now.since($0) } }
+
+    /// Why the standby cannot follow its source.
+    var failure: String? {
+        let fetch = seen.prepared?.standby == nil ? nil : seen.prepared?.failure
+        return seen.backupsBlocker ?? fetch ?? seen.staged?.failure ?? warning
+    }
+
+    private var warning: String? { seen.prepared?.standby?.warning }
+
+    private func backoff(after failures: Int) -> Duration {
+        let usual: Duration = min(.seconds(300), Self.interval * (1 << min(failures - 1, 6)))
+        return seen.promotionAsked == nil ? usual : min(usual, .seconds(failures))
+    }
+
+    var isCheckDue: Bool {
+        guard let staged = seen.staged else { return true }
+        guard let checked = staged.checked else {
+            return hasPassed(backoff(after: max(staged.failures, 1)), since: staged.at)
+        }
+        let isIdle = seen.fetching == nil && pending == nil && seen.promotionAsked == nil
+        return isIdle && hasPassed(Self.checkInterval, since: checked)
+    }
+
+    /// The next fetch, if it is due.
+    var dueOrder: StandbyOrder? {
+        guard let staged = seen.staged, staged.checked != nil, pending == nil,
+            seen.fetching == nil
+        else { return nil }
+        var order = StandbyOrder(staged: point, stagedAt: staged.at, asked: now)
+        order.synced = synced
+        order.isFinal = seen.promotionAsked != nil
+        guard let last = seen.prepared, let update = last.standby,
+            // An edit may have corrected the cause of a failure, or asks for the promotion.
+            last.generation == seen.generation
+        else { return order }
+        let delay: Duration =
+            if last.failure != nil {
+                backoff(after: max(last.failures, 1))
+            } else if update.isComplete && !order.isFinal || warning != nil {
+                Self.interval
+            } else {
+                .zero
+            }
+        return hasPassed(delay, since: update.order.asked) ? order : nil
+    }
+
+    /// The data has all that the store held when the promotion was asked for.
+    private var isCaughtUp: Bool {
+        guard let asked = seen.promotionAsked, let synced else { return false }
+        return synced >= asked
+    }
+
+    /// Why a promotion goes ahead without having caught up: the store may be lost with the source.
+    private var reasonNotToWait: String? {
+        guard let asked = seen.promotionAsked, pending == nil, seen.staged?.failure == nil,
+            now.since(max(asked, seen.staged?.updated ?? asked)) >= Self.storeTimeout,
+            failure != nil || seen.backupsAbsence != nil || seen.fetching == StandbyOrder.listing
+        else { return nil }
+        return "later changes may be missing: \(failure ?? "the store did not respond")"
+    }
+
+    var mayPromote: Bool { point != nil && (isCaughtUp || reasonNotToWait != nil) }
+
+    /// What a promoted cluster would lack; nil if nothing is known.
+    var caveat: String? {
+        let users = point?.hasOldUsers == true ? "the last changes to users are missing" : nil
+        let all = [isCaughtUp ? nil : reasonNotToWait, users].compactMap(\.self)
+        return all.isEmpty ? nil : all.joined(separator: "; ")
+    }
+
+    var status: StandbyStatus {
+        var status = StandbyStatus(source: source)
+        status.backup = point?.backup
+        status.revision = point?.revision
+        status.time = point?.time
+        status.synced = synced
+        status.lagSeconds = lag?.components.seconds
+        return status
+    }
+}

@@ -1,0 +1,123 @@
+import ClusterAPI
+package import Controller
+import DiskIO
+import Logging
+import Machine
+package import Planning
+import StateFiles
+
+/// A standby's data is in its member's directory, so that a promotion only renames it:
+///
+///     standby/store         what `etcd-member snapshot stage` keeps
+///     standby/point.json    its `StandbyPoint`; the revision in the store takes precedence
+///     standby.new/          the same, while a full backup is loaded; point.json is written last
+extension DirectoryVolumes: StandbyData {
+    package var standbyData: (any StandbyData)? { self }
+
+    private func standbyPath(of member: String) -> String {
+        directory.member(member).path + "/standby"
+    }
+
+    package func stage(
+        _ fetched: PreparedRestore?,
+        for member: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> StandbyPoint? {
+        let path = standbyPath(of: member)
+        let log = directory.member(member).path + "/log/standby.log"
+        try finishLoad(at: path)
+        guard let fetched, let update = fetched.standby, var point = update.point else {
+            return try await check(path, log: log)
+        }
+        let file = "\(directory.path)/\(fetched.snapshot)"
+        if update.isSnapshot {
+            try await load(file, as: point, at: path, log: log)
+            return point
+        }
+        // Revisions of another history may continue the data by chance.
+        guard try self.point(at: path)?.backup == point.backup else {
+            throw OperatorError(.state, "the standby's data has been replaced or lost", at: path)
+        }
+        point.revision = try await tools.stage(
+            path + "/store",
+            snapshot: nil,
+            segment: file,
+            log: log
+        )
+        try StateFile.save(point, at: path + "/point.json", on: directory.disk)
+        return point
+    }
+
+    private func point(at path: String) throws(OperatorError) -> StandbyPoint? {
+        try StateFile.load(StandbyPoint.self, at: path + "/point.json", on: directory.disk)
+    }
+
+    private func check(_ path: String, log: String) async throws(OperatorError) -> StandbyPoint? {
+        do throws(OperatorError) {
+            guard var point = try point(at: path) else { return nil }
+            point.revision = try await tools.stage(
+                path + "/store",
+                snapshot: nil,
+                segment: nil,
+                log: log
+            )
+            return point
+        } catch {
+            guard error.code == .damaged else { throw error }
+            logger.warning("deleting a standby's damaged data", metadata: ["error": "\(error)"])
+            try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }
+            return nil
+        }
+    }
+
+    /// The present data stays until its replacement is durable.
+    private func load(
+        _ snapshot: String,
+        as point: StandbyPoint,
+        at path: String,
+        log: String
+    ) async throws(OperatorError) {
+        let (disk, new) = (directory.disk, path + ".new")
+        try onDisk { () throws(DiskError) in
+            try disk.createDirectory(new)
+            let size = try disk.status(snapshot)?.size ?? 0
+            try disk.checkRoom(for: size, to: "load a backup into", new)
+        }
+        _ = try await tools.stage(new + "/store", snapshot: snapshot, segment: nil, log: log)
+        try StateFile.save(point, at: new + "/point.json", on: disk)
+        try finishLoad(at: path)
+    }
+
+    /// Puts a complete load in place, or deletes an incomplete one.
+    private func finishLoad(at path: String) throws(OperatorError) {
+        let (disk, new) = (directory.disk, path + ".new")
+        try onDisk { () throws(DiskError) in
+            guard try disk.status(new) != nil else { return }
+            guard try disk.status(new + "/point.json") != nil else {
+                return try disk.removeAll(new)
+            }
+            try disk.removeAll(path)
+            try disk.rename(new, to: path)
+            try disk.syncDirectory(path.parent)
+        }
+    }
+
+    package func promote(_ point: StandbyPoint, in record: ClusterRecord)
+        async throws(OperatorError)
+    {
+        let member = record.members[0]
+        let path = standbyPath(of: member.name)
+        guard try self.point(at: path)?.backup == point.backup else {
+            throw OperatorError(.state, "the standby's data has been replaced or lost", at: path)
+        }
+        if member.launch?.isEmbedded == false { try checkSpace(forCopies: 1, of: path) }
+        let staged = Recovery.Salvaged(
+            snapshot: String(path.dropFirst(directory.path.count + 1)) + "/store",
+            hasHash: true,
+            revision: point.revision,
+            bump: Recovery.leap(from: point.revision)
+        )
+        try await seed(member, from: staged, token: record.token, in: record)
+        try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }
+    }
+}

@@ -1,0 +1,122 @@
+import ClusterAPI
+import Planning
+import Testing
+
+@Suite struct StandbyTests {
+    private static let now = Orders.now.wall
+    private static let point = StandbyPoint(
+        source: "prod/orders",
+        uid: "u0",
+        incarnation: 1,
+        backup: "full-1",
+        revision: 7,
+        time: now
+    )
+
+    private static func ago(_ seconds: Int64) -> Timestamp { now.advanced(by: .seconds(-seconds)) }
+
+    private func declared() -> Observation {
+        var seen = Orders.fresh()
+        seen.spec.standby = ClusterSpec.Standby()
+        seen.spec.standby?.cluster = "prod/orders"
+        return seen
+    }
+
+    /// With data, and a fetch that was ordered some seconds ago and found nothing new.
+    private func following(fetchedAgo seconds: Int64 = 2) -> Observation {
+        var record = Orders.record(.planned, launched: false)
+        record.members.removeLast(2)
+        record.isStandby = true
+        var seen = Orders.cluster(record, directory: .empty, running: false)
+        seen.spec = declared().spec
+        var staged = StagedData(at: Self.ago(100))
+        (staged.point, staged.checked) = (Self.point, staged.at)
+        seen.staged = staged
+        let order = StandbyOrder(staged: Self.point, stagedAt: staged.at, asked: Self.ago(seconds))
+        var prepared = PreparedRestore(ClusterSpec.Restore(), tried: order.asked)
+        prepared.generation = seen.generation
+        prepared.standby = StandbyUpdate(order)
+        prepared.standby?.isComplete = true
+        seen.prepared = prepared
+        return seen
+    }
+
+    private func report(_ seen: Observation) -> ClusterStatus {
+        status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+    }
+
+    @Test func `a standby gets one member, unless it is created promoted`() {
+        var seen = declared()
+        #expect(plan(seen).steps == [.allocate(members: 1)])
+        seen.spec.standby?.promote = true
+        #expect(plan(seen).blockedBy == .standbyRefused)
+    }
+
+    @Test func `it is ready, serves nothing, and fetches every five seconds`() {
+        let seen = following()
+        #expect(plan(seen).steps.isEmpty && plan(seen).jobs.isEmpty)
+        #expect(report(seen).standby?.lagSeconds == 2)
+        #expect(report(seen).condition(.ready)?.status == .true)
+        #expect(report(seen).condition(.available)?.status == .false)
+        #expect(plan(following(fetchedAgo: 5)).jobs.map(\.kind) == [.fetching])
+        #expect(report(following(fetchedAgo: 400)).condition(.ready)?.reason == "StandbyBehind")
+    }
+
+    @Test func `a fetch is applied only to the data that it was ordered for`() {
+        var seen = following()
+        seen.prepared?.standby?.point = Self.point
+        seen.prepared?.standby?.point?.revision = 9
+        #expect(plan(seen).steps == [.stageStandby(seen.prepared)])
+        seen.staged?.at = Self.ago(1)
+        #expect(plan(seen).steps.isEmpty)
+        seen.staged = nil
+        #expect(plan(seen).steps == [.stageStandby(nil)])
+    }
+
+    @Test func `a promotion waits for a fetch that was ordered after it`() {
+        var seen = following()
+        seen.promotionAsked = Self.ago(1)
+        #expect(plan(seen).steps.isEmpty && !plan(seen).jobs.isEmpty)
+        #expect(report(seen).condition(.ready)?.reason == "StandbyPromoting")
+        seen.promotionAsked = Self.ago(3)
+        #expect(plan(seen).steps == [.promoteStandby(caveat: nil)])
+    }
+
+    @Test func `a promotion gives up on a lost store, but never starts without data`() {
+        var seen = following()
+        seen.prepared?.standby?.isComplete = false
+        seen.prepared?.failure = "no route"
+        seen.promotionAsked = Self.ago(29)
+        #expect(plan(seen).steps.isEmpty)
+        seen.promotionAsked = Self.ago(30)
+        let caveat = "later changes may be missing: no route"
+        #expect(plan(seen).steps == [.promoteStandby(caveat: caveat)])
+        seen.staged?.point = nil
+        #expect(plan(seen).steps.isEmpty)
+    }
+
+    @Test func `only data that a promotion has built is started`() {
+        var seen = following()
+        seen.members[0].directory = .intact
+        #expect(plan(seen).blockedBy == .bootstrapRefused)
+        seen = seen.with { record in
+            record.beginPromotion(from: Self.point, asked: Self.now, caveat: nil, at: Self.now)
+        }
+        #expect(plan(seen).steps == [.promoteStandby(caveat: nil)])
+    }
+
+    @Test func `removing the field does not start an empty cluster`() {
+        var seen = following()
+        seen.spec.standby = nil
+        #expect(plan(seen).blockedBy == .standbyRefused)
+    }
+
+    @Test func `a restore that was declared before the promotion never runs`() {
+        var record = following().known
+        record.accepted.spec.restore = ClusterSpec.Restore()
+        record.accepted.spec.restore?.id = "copied"
+        record.beginPromotion(from: Self.point, asked: Self.now, caveat: nil, at: Self.now)
+        record.finishPromotion()
+        #expect(record.hasRestored("copied") && record.phase == .bootstrapped)
+    }
+}
