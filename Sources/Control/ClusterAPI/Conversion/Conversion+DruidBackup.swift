@@ -78,6 +78,8 @@ extension Converter {
         let name = provider.lowercased()
         let isAWS = name == "aws" || name == "s3"
         let isCompatible = ["stackit", "ecs", "dell", "ocs", "openshift"].contains(name)
+        let isAzure = name == "azure" || name == "abs"
+        let isGoogle = name == "gcp" || name == "gcs"
         var used: Set<String> = ["provider", "container", "prefix"]
         if name == "local" {
             let parts = ["/etc/gardener/local-backupbuckets", container, prefix]
@@ -96,20 +98,58 @@ extension Converter {
                 "assumed region us-east-1; copy the region and any endpoint from the store's "
                 + "Secret to \(s3)"
             warn(path, message, field.keyMark)
+        } else if !container.isEmpty, isAzure || isGoogle {
+            let group = isAzure ? "spec.backup.store.azure" : "spec.backup.store.gcs"
+            set("\(group).\(isAzure ? "container" : "bucket")", .string(container), tree.mark)
+            if !prefix.isEmpty { set("\(group).prefix", .string(prefix), tree.mark) }
+            if let secret = Converter.text(of: tree["secretRef"]?["name"]) {
+                set("\(group).credentialsSecretRef.name", .string(secret), tree.mark)
+                if isGoogle {
+                    let key = "\(group).credentialsSecretRef.key"
+                    set(key, .string("serviceaccount.json"), tree.mark)
+                }
+                used.insert("secretRef")
+            }
+            if isAzure {
+                setAzureAccount(endpoint: endpoint, from: field, at: path)
+            } else if let endpoint {
+                // druid's override may include the path of the JSON API.
+                let url = endpoint.firstRange(of: "/storage/v1").map { endpoint[..<$0.lowerBound] }
+                set("\(group).endpoint", .string(url.map(String.init) ?? endpoint), tree.mark)
+            }
+            used.insert("endpointOverride")
         } else {
             // Without its endpoint, an S3-compatible store would turn into a bucket on AWS.
             let cause =
-                isAWS || isCompatible
+                isAWS || isCompatible || isAzure || isGoogle
                 ? "its bucket or endpoint is not in the manifest"
                 : "provider \"\(provider)\" is not supported"
             let consequence = lose(.backups)
             return warn(path, "was dropped, because \(cause): \(consequence)", field.keyMark)
         }
         for other in fields(of: tree, at: path) where !used.contains(other.key) {
-            let isCredentials = other.key == "secretRef" && name != "local"
+            let isCredentials = other.key == "secretRef" && (isAWS || isCompatible)
             let remedy = "set spec.backup.store.s3.credentialsFile or the AWS environment variables"
             drop(path.appending(other.key), isCredentials ? remedy : nil, other.keyMark)
         }
+    }
+
+    /// druid reads the account's name from the store's Secret. Any valid name may belong to someone
+    /// else, so the placeholder comes with an endpoint that cannot be resolved.
+    private mutating func setAzureAccount(
+        endpoint: String?,
+        from field: FieldTree.Field,
+        at path: FieldPath
+    ) {
+        let azure = "spec.backup.store.azure"
+        set("\(azure).account", .string("placeholder"), field.value.mark)
+        let url = endpoint ?? "https://placeholder.invalid"
+        set("\(azure).endpoint", .string(url), field.value.mark)
+        var message =
+            "the storage account is not in the manifest, so BACKUPS WILL FAIL until you copy "
+            + "storageAccount from the store's Secret to \(azure).account"
+        if endpoint == nil { message += ", and remove the placeholder in \(azure).endpoint" }
+        warn(path, message, field.keyMark)
     }
 
     /// Sets a field to a value, or with a warning to the nearest value in the field's range.

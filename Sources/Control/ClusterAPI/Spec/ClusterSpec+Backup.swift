@@ -19,16 +19,6 @@ extension ClusterSpec {
         package var drillSchedule: Schedule?
 
         package init() {}
-
-        /// Puts another path in the place of each.
-        mutating func changePaths(_ change: (String) -> String) {
-            store.folder = store.folder.map(change)
-            keyFile = keyFile.map(change)
-            guard var s3 = store.s3 else { return }
-            s3.caFile = s3.caFile.map(change)
-            s3.credentialsFile = s3.credentialsFile.map(change)
-            store.s3 = s3
-        }
     }
 }
 
@@ -121,7 +111,7 @@ extension ClusterSpec.Backup {
     /// A key of a Secret of the cluster's namespace.
     package struct SecretRef: Hashable, Sendable {
         package var name = ""
-        /// Nil only for S3 credentials in the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+        /// Nil only for S3 or Azure credentials, which are then in keys with standard names.
         package var key: String?
 
         package init() {}

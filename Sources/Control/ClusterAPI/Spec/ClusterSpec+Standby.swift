@@ -13,3 +13,22 @@ extension ClusterSpec {
         package init() {}
     }
 }
+
+extension ClusterSpec {
+    /// The store and the keys with which a standby reads its source's backups; nil without
+    /// `spec.standby`. No other field is set.
+    package var standbySource: Backup? {
+        guard let standby else { return nil }
+        var source = Backup()
+        source.store = standby.store.isThere ? standby.store : backup.store
+        source.keyFile = standbyUsesBackupKeys ? backup.keyFile : standby.keyFile
+        source.keySecretRef = standbyUsesBackupKeys ? backup.keySecretRef : standby.keySecretRef
+        return source
+    }
+
+    /// Whether there is a standby without keys of its own.
+    package var standbyUsesBackupKeys: Bool {
+        guard let standby else { return false }
+        return standby.keyFile == nil && standby.keySecretRef == nil
+    }
+}

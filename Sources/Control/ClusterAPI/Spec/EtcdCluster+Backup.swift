@@ -1,16 +1,9 @@
 extension EtcdCluster {
     static let backupGroups = [
         FieldGroup("spec.backup", "Backup schedule, store and retention."),
-        FieldGroup("spec.backup.store", "Where backups are stored. Set one of file, s3 and pvc."),
         FieldGroup(
-            "spec.backup.store.file",
-            isAlternative: true,
-            "Stores backups in a directory, ideally on another disk or a network file system."
-        ),
-        FieldGroup(
-            "spec.backup.store.s3",
-            isAlternative: true,
-            "Stores backups in a bucket of Amazon S3 or an S3-compatible service."
+            "spec.backup.store",
+            "Where backups are stored. Set one of file, s3, pvc, azure and gcs."
         ),
         FieldGroup(
             "spec.backup.retention",
@@ -51,6 +44,11 @@ extension EtcdCluster {
     ]
 
     static let backupFields: [SchemaField<EtcdCluster>] = [
+        scheduleFields, StoreSchema(slot: .primary).fields, retentionFields(isSecondary: false),
+        backupOptionFields,
+    ].flatMap(\.self)
+
+    private static let scheduleFields: [SchemaField<EtcdCluster>] = [
         .schedule(
             "spec.backup.schedule",
             \.spec.backup.schedule,
@@ -68,101 +66,9 @@ extension EtcdCluster {
                 + "after that hour. A run in the repeated hour happens once, unless the schedule "
                 + "covers every hour."
         ),
-        .text(
-            "spec.backup.store.file.path",
-            optional: \.spec.backup.store.folder,
-            .path,
-            "Directory to store backups in. It is created if its parent exists. A relative path is "
-                + "resolved against the directory of the spec file."
-        ),
-        .text(
-            "spec.backup.store.s3.bucket",
-            optional: \.spec.backup.store.s3[or: .init()].bucket.orNil,
-            .any,
-            "Name of the bucket."
-        ),
-        .text(
-            "spec.backup.store.s3.prefix",
-            optional: \.spec.backup.store.s3[or: .init()].prefix,
-            .any,
-            "Prefix for all object keys, such as clusters/etcd."
-        ),
-        .text(
-            "spec.backup.store.s3.region",
-            optional: \.spec.backup.store.s3[or: .init()].region.orNil,
-            .any,
-            "Region of the bucket. Use us-east-1 if the service has no regions."
-        ),
-        .text(
-            "spec.backup.store.s3.endpoint",
-            optional: \.spec.backup.store.s3[or: .init()].endpoint,
-            .webAddress,
-            "URL of the S3 service, such as https://minio.example.com:9000. Defaults to AWS."
-        ),
-        .choice(
-            "spec.backup.store.s3.addressing",
-            optional: \.spec.backup.store.s3[or: .init()].addressing.word,
-            ClusterSpec.Backup.S3.Addressing.allCases.map(\.rawValue),
-            "S3 addressing style. Path (the default) puts the bucket name in the URL path. "
-                + "VirtualHost puts it in the host name."
-        ),
-        .text(
-            "spec.backup.store.s3.caFile",
-            optional: \.spec.backup.store.s3[or: .init()].caFile,
-            .path,
-            "Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to "
-                + "the system's CA certificates."
-        ),
-        .text(
-            "spec.backup.store.s3.credentialsFile",
-            optional: \.spec.backup.store.s3[or: .init()].credentialsFile,
-            .path,
-            "Path to a file in the format of ~/.aws/credentials. If unset, credentials come from "
-                + "AWS_ACCESS_KEY_ID and related environment variables, a web identity token, the "
-                + "files in ~/.aws, or the container or instance metadata service."
-        ),
-        .text(
-            "spec.backup.store.s3.profile",
-            optional: \.spec.backup.store.s3[or: .init()].profile,
-            .any,
-            "Profile to read from credentialsFile, or without that file from ~/.aws/credentials "
-                + "and ~/.aws/config. Takes precedence over credentials in the environment."
-        ),
-        .choice(
-            "spec.backup.store.s3.serverSideEncryption",
-            optional: \.spec.backup.store.s3[or: .init()].serverSideEncryption.word,
-            ClusterSpec.Backup.S3.ServerSideEncryption.allCases.map(\.rawValue),
-            "Server-side encryption to request for every upload. Defaults to the bucket's setting."
-        ),
-        .text(
-            "spec.backup.store.s3.kmsKeyId",
-            optional: \.spec.backup.store.s3[or: .init()].kmsKeyID,
-            .any,
-            "ID or ARN of the KMS key for serverSideEncryption aws:kms. Defaults to the AWS "
-                + "managed key."
-        ),
-        .choice(
-            "spec.backup.retention.policy",
-            \.spec.backup.retention.policy,
-            "Retention policy. Exponential keeps the latest backup from each of the last 24 hours, "
-                + "7 days and 4 weeks. KeepLast keeps the number of backups set in keepLast. "
-                + "Window keeps all backups needed to cover the period set in window."
-        ),
-        .integer(
-            "spec.backup.retention.keepLast",
-            \.spec.backup.retention.keepLast,
-            in: 3...10_000,
-            "Number of newest backups to keep, in addition to those that the policy keeps. Policy "
-                + "Window ignores the default value."
-        ),
-        .duration(
-            "spec.backup.retention.window",
-            \.spec.backup.retention.window,
-            in: .seconds(3600)...(.seconds(3650 * 86_400)),
-            step: .seconds(1),
-            "How long to keep backups, in addition to those that the policy keeps. Policies other "
-                + "than Window ignore the default value; 30d without a policy selects Window."
-        ),
+    ]
+
+    private static let backupOptionFields: [SchemaField<EtcdCluster>] = [
         .text(
             "spec.backup.encryption.keyFile",
             optional: \.spec.backup.keyFile,
@@ -341,9 +247,7 @@ extension EtcdCluster {
                 at: "spec",
                 "!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) "
                     + "|| has(self.restore.from.cluster) || (has(self.backup) "
-                    + "&& has(self.backup.store) "
-                    + "&& (has(self.backup.store.file) || has(self.backup.store.s3) "
-                    + "|| has(self.backup.store.pvc)))",
+                    + "&& \(StoreSchema.isSet(in: "self.backup")))",
                 says: "restore.from.backup requires backup.store or restore.from.cluster"
             )
         ) { subject in
@@ -380,19 +284,23 @@ extension EtcdCluster {
             and: "spec.backup.store",
             cel: CELRule(
                 at: "spec.backup",
-                "!has(self.continuous) || !self.continuous.enabled || (has(self.store) "
-                    + "&& (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))",
-                says: "continuous.enabled requires store.file, store.s3 or store.pvc"
+                "!has(self.continuous) || !self.continuous.enabled || \(celHasStore)",
+                says: "continuous.enabled requires a store"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
-            return backup.continuous.isEnabled && !backup.store.isThere
-                ? "requires a backup store; set spec.backup.store.file.path, "
-                    + "spec.backup.store.s3 or spec.backup.store.pvc" : nil
+            return backup.continuous.isEnabled && !backup.store.isThere ? storeRequired : nil
         },
     ]
 
-    static let backupRules: [SpecRule<EtcdCluster>] = backupStoreRules + s3Rules + storeObjectRules
+    static let backupRules: [SpecRule<EtcdCluster>] = [
+        backupStoreRules, StoreSchema.all.flatMap(\.rules), storeObjectRules, secondStoreRules,
+        standbyRules,
+    ].flatMap(\.self)
+
+    private static let celHasStore = StoreSchema.isSet(in: "self")
+    private static let storeRequired =
+        "requires a backup store; set one of file, s3, pvc, azure and gcs in spec.backup.store"
 
     private static let backupStoreRules: [SpecRule<EtcdCluster>] = [
         .error(
@@ -400,70 +308,24 @@ extension EtcdCluster {
             and: "spec.backup.store",
             cel: CELRule(
                 at: "spec.backup",
-                "!has(self.verify) || self.verify.schedule == '' || (has(self.store) "
-                    + "&& (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))",
-                says: "verify.schedule requires store.file, store.s3 or store.pvc"
+                "!has(self.verify) || self.verify.schedule == '' || \(celHasStore)",
+                says: "verify.schedule requires a store"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
-            return backup.drillSchedule != nil && !backup.store.isThere
-                ? "requires a backup store; set spec.backup.store.file.path, "
-                    + "spec.backup.store.s3 or spec.backup.store.pvc" : nil
-        },
-        .error(
-            "spec.backup.store.s3",
-            and: "spec.backup.store.file.path",
-            cel: CELRule(
-                at: "spec.backup.store",
-                "!has(self.file) || !has(self.s3)",
-                says: "file and s3 are mutually exclusive"
-            )
-        ) { subject in
-            subject.has("spec.backup.store.s3") && subject.has("spec.backup.store.file")
-                ? "must not be set together with spec.backup.store.file; remove one of them" : nil
-        },
-        .error(
-            "spec.backup.store.file",
-            and: "spec.backup.store.file.path",
-            cel: CELRule(
-                at: "spec.backup.store.file",
-                "has(self.path)",
-                says: "path is required"
-            )
-        ) { subject in
-            subject.has("spec.backup.store.file") && !subject.has("spec.backup.store.file.path")
-                ? "path is required; set it to the directory to store backups in" : nil
-        },
-        .error(
-            "spec.backup.store.s3",
-            and: "spec.backup.store.s3.bucket",
-            "spec.backup.store.s3.region",
-            cel: CELRule(
-                at: "spec.backup.store.s3",
-                "has(self.bucket) && has(self.region) && self.bucket != '' && self.region != ''",
-                says: "bucket and region are required"
-            )
-        ) { subject in
-            guard subject.has("spec.backup.store.s3") else { return nil }
-            let s3 = subject.cluster.spec.backup.store.s3
-            let isWhole = s3?.bucket.isEmpty == false && s3?.region.isEmpty == false
-            return isWhole ? nil : "bucket and region are required"
+            return backup.drillSchedule != nil && !backup.store.isThere ? storeRequired : nil
         },
         .error(
             "spec.backup.schedule",
             and: "spec.backup.store",
             cel: CELRule(
                 at: "spec.backup",
-                "self.schedule == '' || (has(self.store) && (has(self.store.file) || "
-                    + "has(self.store.s3) || has(self.store.pvc)))",
-                says: "schedule requires store.file, store.s3 or store.pvc"
+                "self.schedule == '' || \(celHasStore)",
+                says: "schedule requires a store"
             )
         ) { subject in
             let backup = subject.cluster.spec.backup
-            return backup.schedule != nil && !backup.store.isThere
-                ? "requires a backup store; set spec.backup.store.file.path, "
-                    + "spec.backup.store.s3 or spec.backup.store.pvc"
-                : nil
+            return backup.schedule != nil && !backup.store.isThere ? storeRequired : nil
         },
         .warning("spec.backup.timeZone", and: "spec.backup.schedule", "spec.backup.verify.schedule")
         { subject in
@@ -474,10 +336,6 @@ extension EtcdCluster {
             else { return nil }
             return "has no effect, because the schedule's prefix selects \(zone); remove this "
                 + "field or the prefix"
-        },
-        .warning("spec.backup.store.file.path") { subject in
-            let folder = subject.cluster.spec.backup.store.folder ?? ""
-            return folder.hasPrefix("/tmp/") ? "backups in /tmp may be lost on reboot" : nil
         },
     ]
 }
@@ -495,19 +353,5 @@ extension String {
     var orNil: String? {
         get { isEmpty ? nil : self }
         set { self = newValue ?? "" }
-    }
-}
-
-extension ClusterSpec.Backup.S3.Addressing? {
-    fileprivate var word: String? {
-        get { self?.rawValue }
-        set { self = newValue.flatMap(ClusterSpec.Backup.S3.Addressing.init(rawValue:)) }
-    }
-}
-
-extension ClusterSpec.Backup.S3.ServerSideEncryption? {
-    fileprivate var word: String? {
-        get { self?.rawValue }
-        set { self = newValue.flatMap(ClusterSpec.Backup.S3.ServerSideEncryption.init(rawValue:)) }
     }
 }

@@ -5,6 +5,7 @@ extension EtcdCluster {
     /// that it belongs to: that could make an existing cluster compact or delete more.
     static let ignoredFieldRules: [SpecRule<EtcdCluster>] = [
         settingsRules, healingRules, maintenanceRules, storeRules, backupOptionRules,
+        retentionRules(isSecondary: false), retentionRules(isSecondary: true),
     ].flatMap(\.self)
 
     private typealias Rules = [SpecRule<EtcdCluster>]
@@ -16,7 +17,7 @@ extension EtcdCluster {
     private static let storePaths = [
         "spec.backup.store", "spec.backup.store.file", "spec.backup.store.file.path",
         "spec.backup.store.s3", "spec.backup.store.s3.bucket", "spec.backup.store.pvc",
-        "spec.backup.store.pvc.claimName",
+        "spec.backup.store.pvc.claimName", "spec.backup.store.azure", "spec.backup.store.gcs",
     ]
 
     private static let settingsRules: Rules = [
@@ -83,9 +84,9 @@ extension EtcdCluster {
         needsStore(retentionPolicy),
         needsStore("spec.backup.retention.keepLast"),
         needsStore("spec.backup.retention.window"),
-        needsStore("spec.backup.encryption.keyFile"),
-        needsStore("spec.backup.encryption.keySecretRef"),
-        needsStore("spec.backup.serviceAccountName"),
+        needsStore("spec.backup.encryption.keyFile") { !$0.standbyUsesBackupKeys },
+        needsStore("spec.backup.encryption.keySecretRef") { !$0.standbyUsesBackupKeys },
+        needsStore("spec.backup.serviceAccountName") { $0.standby == nil },
         needsStore("spec.backup.objectives.rpo") { $0.backup.objectives.rpo > .zero },
         needsStore("spec.backup.objectives.rto") { $0.backup.objectives.rto > .zero },
         needsStore("spec.healing.dataLoss.policy") { $0.healing.dataLoss.policy == .automatic },
@@ -103,24 +104,8 @@ extension EtcdCluster {
             return "has no effect without spec.backup.schedule or spec.backup.verify.schedule; set "
                 + "one of them, or remove this field"
         },
-        // Other values of these two add to any policy. A stored spec cannot tell a default from a
-        // field that was left out.
-        ignored("spec.backup.retention.keepLast", dependingOn: [retentionPolicy]) { subject in
-            let retention = subject.cluster.spec.backup.retention
-            let isDefault = retention.keepLast == ClusterSpec.Backup.Retention().keepLast
-            guard isDefault, retention.policy == .window else { return nil }
-            return unless(retentionPolicy, is: "KeepLast")
-        },
-        ignored("spec.backup.retention.window", dependingOn: [retentionPolicy]) { subject in
-            let retention = subject.cluster.spec.backup.retention
-            let isDefault = retention.window == ClusterSpec.Backup.Retention().window
-            guard isDefault, retention.policy != .window else { return nil }
-            return unless(retentionPolicy, is: "Window")
-        },
         needsContinuousBackup("spec.backup.continuous.flushInterval"),
         needsContinuousBackup("spec.backup.continuous.flushSize"),
-        needsHTTPS("spec.backup.store.s3.caFile"),
-        needsHTTPS("spec.backup.store.s3.caSecretRef"),
         ignored(
             "spec.restore.allowOldUsers",
             dependingOn: [
@@ -140,14 +125,6 @@ extension EtcdCluster {
         ignored(path, dependingOn: [defragmentSchedule]) { subject in
             guard subject.cluster.spec.maintenance.defragment.schedule == nil else { return nil }
             return "has no effect without \(defragmentSchedule); set that, or remove this field"
-        }
-    }
-
-    private static func needsHTTPS(_ path: String) -> SpecRule<EtcdCluster> {
-        ignored(path, dependingOn: ["spec.backup.store.s3.endpoint"]) { subject in
-            let endpoint = subject.cluster.spec.backup.store.s3?.endpoint ?? ""
-            guard endpoint.hasPrefix("http://") else { return nil }
-            return unless("spec.backup.store.s3.endpoint", is: "an https URL")
         }
     }
 

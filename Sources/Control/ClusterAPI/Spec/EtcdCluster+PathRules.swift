@@ -8,9 +8,16 @@ extension ClusterSpec {
         add("spec.auth.credentialsFile", auth.credentialsFile)
         add("spec.auth.rootPassword.file", auth.rootPassword.file)
         for (path, source) in tls.provided.sources { add("\(path).directory", source.directory) }
-        add("spec.backup.store.file.path", backup.store.folder)
-        add("spec.backup.store.s3.caFile", backup.store.s3?.caFile)
-        add("spec.backup.store.s3.credentialsFile", backup.store.s3?.credentialsFile)
+        for schema in StoreSchema.all {
+            let store = self[store: schema.slot]
+            add("\(schema.path).file.path", store.folder)
+            for service in Backup.Service.allCases {
+                let access = store[service: service]
+                add("\(schema.path(of: service)).caFile", access?.caFile)
+                add("\(schema.path(of: service)).credentialsFile", access?.credentialsFile)
+            }
+        }
+        add("spec.standby.encryption.keyFile", standby?.keyFile)
         add("spec.backup.encryption.keyFile", backup.keyFile)
         add("spec.restore.from.file", restore?.file)
         return paths
@@ -24,6 +31,7 @@ extension EtcdCluster {
 
     private static func pathRule(for field: String) -> SpecRule<EtcdCluster> {
         .warning(field) { subject in
+            guard subject.has(field) else { return nil }
             for path in subject.cluster.spec.pathsByField[field] ?? [] {
                 if path.hasPrefix("~") || path.hasPrefix("$") || path.contains("${") {
                     return "~ and variables are not expanded in \"\(path)\"; use an absolute path"

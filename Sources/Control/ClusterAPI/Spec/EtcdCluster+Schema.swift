@@ -2,8 +2,7 @@ extension EtcdCluster {
     /// As far as this version acts on it.
     package static let schema = Schema<EtcdCluster>(
         summary: "EtcdCluster describes the desired and observed state of an etcd cluster.",
-        groups: [groups, securityGroups, serviceGroups, backupGroups, storeObjectGroups]
-            .flatMap(\.self),
+        groups: allGroups,
         fields: metadataFields(
             name: maxNameLength,
             "Name of the cluster, unique within its namespace. Members are named <name>-<number>."
@@ -16,10 +15,16 @@ extension EtcdCluster {
         columns: columns
     )
 
+    private static let allGroups: [FieldGroup] = [
+        groups, securityGroups, serviceGroups, backupGroups, StoreSchema(slot: .primary).groups,
+        storeObjectGroups, secondStoreGroups, standbyGroups,
+    ].flatMap(\.self)
+
     private static let allSpecFields: [SchemaField<EtcdCluster>] = [
         specFields, adoptionFields, volumeFields, securityFields, objectFields, podFields,
         workPodFields,
-        serviceFields, backupFields, continuousFields, storeObjectFields, restoreFields,
+        serviceFields, backupFields, continuousFields, storeObjectFields, secondStoreFields,
+        restoreFields, standbyFields,
     ].flatMap(\.self)
 
     private static let groups = [

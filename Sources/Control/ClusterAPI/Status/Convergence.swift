@@ -63,7 +63,15 @@ extension Schema {
 extension EtcdCluster {
     /// The one table of it, which whoever plans, explains or documents reads. A test holds it
     /// against the fields.
-    static let convergences: [String: Convergence] = [
+    static let convergences: [String: Convergence] = {
+        var table = listedConvergences
+        for field in StoreSchema(slot: .primary).fields + secondStoreFields + standbyFields {
+            table[field.path.description] = .live
+        }
+        return table
+    }()
+
+    private static let listedConvergences: [String: Convergence] = [
         "metadata.name": .identity,
         "metadata.namespace": .identity,
         "metadata.labels": .live,
@@ -139,27 +147,10 @@ extension EtcdCluster {
         "spec.paused": .live,
         "spec.backup.schedule": .live,
         "spec.backup.timeZone": .live,
-        "spec.backup.store.file.path": .live,
-        "spec.backup.store.s3.bucket": .live,
-        "spec.backup.store.s3.prefix": .live,
-        "spec.backup.store.s3.region": .live,
-        "spec.backup.store.s3.endpoint": .live,
-        "spec.backup.store.s3.addressing": .live,
-        "spec.backup.store.s3.caFile": .live,
-        "spec.backup.store.s3.credentialsFile": .live,
-        "spec.backup.store.s3.profile": .live,
-        "spec.backup.store.s3.serverSideEncryption": .live,
-        "spec.backup.store.s3.kmsKeyId": .live,
         "spec.backup.retention.policy": .live,
         "spec.backup.retention.keepLast": .live,
         "spec.backup.retention.window": .live,
         "spec.backup.encryption.keyFile": .live,
-        "spec.backup.store.pvc.claimName": .live,
-        "spec.backup.store.pvc.path": .live,
-        "spec.backup.store.s3.caSecretRef.name": .live,
-        "spec.backup.store.s3.caSecretRef.key": .live,
-        "spec.backup.store.s3.credentialsSecretRef.name": .live,
-        "spec.backup.store.s3.credentialsSecretRef.key": .live,
         "spec.backup.encryption.keySecretRef.name": .live,
         "spec.backup.encryption.keySecretRef.key": .live,
         "spec.backup.serviceAccountName": .live,

@@ -1,0 +1,128 @@
+extension ClusterSpec {
+    /// The places in a spec that hold a store.
+    package enum StoreSlot: String, CaseIterable, Hashable, Sendable {
+        case primary
+        case secondary
+        case standby
+
+        package var path: String {
+            switch self {
+            case .primary: "spec.backup.store"
+            case .secondary: "spec.backup.secondary.store"
+            case .standby: "spec.standby.store"
+            }
+        }
+    }
+
+    /// The store as it is declared: the standby's is empty where it defaults to the first.
+    package subscript(store slot: StoreSlot) -> Backup.Store {
+        get {
+            switch slot {
+            case .primary: backup.store
+            case .secondary: backup.secondary.store
+            case .standby: standby?.store ?? Backup.Store()
+            }
+        }
+        set {
+            switch slot {
+            case .primary: backup.store = newValue
+            case .secondary: backup.secondary.store = newValue
+            case .standby:
+                if standby != nil || newValue.isThere { standby[or: Standby()].store = newValue }
+            }
+        }
+    }
+
+    /// Replaces the paths of the stores and of their encryption keys.
+    mutating func changeBackupPaths(_ change: (String) -> String) {
+        for slot in StoreSlot.allCases {
+            var store = self[store: slot]
+            store.folder = store.folder.map(change)
+            for service in Backup.Service.allCases {
+                guard var access = store[service: service] else { continue }
+                access.caFile = access.caFile.map(change)
+                access.credentialsFile = access.credentialsFile.map(change)
+                store[service: service] = access
+            }
+            self[store: slot] = store
+        }
+        backup.keyFile = backup.keyFile.map(change)
+        if let file = standby?.keyFile { standby?.keyFile = change(file) }
+    }
+}
+
+extension ClusterSpec.Backup {
+    /// The kinds of object store, by their field names.
+    package enum Service: String, CaseIterable, Hashable, Sendable {
+        case s3
+        case azure
+        case gcs
+    }
+
+    /// The fields that every kind of object store has.
+    package struct Access: Hashable, Sendable {
+        package var prefix: String?
+        package var endpoint: String?
+        package var caFile: String?
+        package var caSecretRef: SecretRef?
+        package var credentialsFile: String?
+        package var credentialsSecretRef: SecretRef?
+    }
+}
+
+extension ClusterSpec.Backup.Store {
+    /// Nil unless the store is of this kind.
+    package subscript(service service: ClusterSpec.Backup.Service) -> ClusterSpec.Backup.Access? {
+        get {
+            switch service {
+            case .s3: s3?.access
+            case .azure: azure?.access
+            case .gcs: gcs?.access
+            }
+        }
+        set {
+            switch service {
+            case .s3: s3 = newValue.map { (s3 ?? .init()).with($0) }
+            case .azure: azure = newValue.map { (azure ?? .init()).with($0) }
+            case .gcs: gcs = newValue.map { (gcs ?? .init()).with($0) }
+            }
+        }
+    }
+}
+
+private protocol ObjectStoreSpec {
+    var prefix: String? { get set }
+    var endpoint: String? { get set }
+    var caFile: String? { get set }
+    var caSecretRef: ClusterSpec.Backup.SecretRef? { get set }
+    var credentialsFile: String? { get set }
+    var credentialsSecretRef: ClusterSpec.Backup.SecretRef? { get set }
+}
+
+extension ObjectStoreSpec {
+    fileprivate var access: ClusterSpec.Backup.Access {
+        ClusterSpec.Backup.Access(
+            prefix: prefix,
+            endpoint: endpoint,
+            caFile: caFile,
+            caSecretRef: caSecretRef,
+            credentialsFile: credentialsFile,
+            credentialsSecretRef: credentialsSecretRef
+        )
+    }
+
+    fileprivate func with(_ access: ClusterSpec.Backup.Access) -> Self {
+        var copy = self
+        copy.prefix = access.prefix
+        copy.endpoint = access.endpoint
+        copy.caFile = access.caFile
+        copy.caSecretRef = access.caSecretRef
+        copy.credentialsFile = access.credentialsFile
+        copy.credentialsSecretRef = access.credentialsSecretRef
+        return copy
+    }
+}
+
+extension ClusterSpec.Backup.S3: ObjectStoreSpec {}
+extension ClusterSpec.Backup.Azure: ObjectStoreSpec {}
+extension ClusterSpec.Backup.GCS: ObjectStoreSpec {}

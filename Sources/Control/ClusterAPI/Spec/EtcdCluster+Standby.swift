@@ -1,0 +1,101 @@
+/// `spec.standby`.
+extension EtcdCluster {
+    static let standbyKeysPath = "spec.standby.encryption.keySecretRef"
+    private static let standbyStore = StoreSchema(slot: .standby)
+
+    static let standbyGroups: [FieldGroup] =
+        [
+            FieldGroup(
+                "spec.standby",
+                isAlternative: true,
+                "Makes a new cluster a warm standby, which serves nothing and follows another "
+                    + "cluster's backups until it is promoted. After promotion it has no effect, "
+                    + "and can stay or be removed."
+            ),
+            FieldGroup(
+                standbyStore.path,
+                isAlternative: true,
+                "The store that holds the source's backups. It is only read. Defaults to "
+                    + "spec.backup.store."
+            ),
+            FieldGroup(
+                "spec.standby.encryption",
+                isAlternative: true,
+                "The keys of the source's backups. Defaults to spec.backup.encryption."
+            ),
+            FieldGroup(
+                standbyKeysPath,
+                isAlternative: true,
+                "Kubernetes only. A Secret in place of keyFile."
+            ),
+        ] + standbyStore.groups
+
+    static let standbyFields: [SchemaField<EtcdCluster>] = {
+        let source: SchemaField<EtcdCluster> = .text(
+            "spec.standby.cluster",
+            optional: \.spec.standby[or: .init()].cluster.orNil,
+            .clusterName,
+            "The source, whose backups the standby follows. Required for a standby."
+        )
+        let others: [SchemaField<EtcdCluster>] = [
+            .text(
+                "spec.standby.encryption.keyFile",
+                optional: \.spec.standby[or: .init()].keyFile,
+                .path,
+                "Path to a file of the source's encryption keys, in the format of "
+                    + "spec.backup.encryption.keyFile. Defaults to the keys of spec.backup."
+            ),
+            .text(
+                "\(standbyKeysPath).name",
+                optional: \.spec.standby[or: .init()].keySecretRef[or: .init()].name.orNil,
+                .objectName,
+                secretSummary
+            ),
+            .text(
+                "\(standbyKeysPath).key",
+                optional: \.spec.standby[or: .init()].keySecretRef[or: .init()].key,
+                .secretKey,
+                "Key that holds the encryption keys, in the format of keyFile."
+            ),
+            .boolean(
+                "spec.standby.promote",
+                \.spec.standby[or: .init()].promote,
+                "If true, the standby stops following and serves the data that it has. This cannot "
+                    + "be undone, and does not stop the source."
+            ).absentByDefault,
+        ]
+        return [source] + standbyStore.fields + others
+    }()
+
+    static let standbyRules: [SpecRule<EtcdCluster>] = [
+        requires(["cluster"], in: "spec.standby"),
+        requires(["name", "key"], in: standbyKeysPath),
+        .error(
+            standbyStore.path,
+            and: "spec.backup.store",
+            cel: CELRule(
+                at: "spec",
+                "!has(self.standby) || \(StoreSchema.isSet(in: "self.standby")) "
+                    + "|| (has(self.backup) && \(StoreSchema.isSet(in: "self.backup")))",
+                says: "standby requires standby.store or backup.store"
+            )
+        ) { subject in
+            guard subject.has("spec.standby"), !subject.hasStore(.standby),
+                !subject.hasStore(.primary)
+            else { return nil }
+            return "is required without spec.backup.store; set it to the store that holds the "
+                + "source's backups"
+        },
+        .error(
+            "spec.standby",
+            cel: CELRule(
+                at: "spec",
+                "!has(self.standby) || !has(self.adopt)",
+                says: "standby and adopt are mutually exclusive"
+            )
+        ) { subject in
+            guard subject.has("spec.standby"), subject.has("spec.adopt") else { return nil }
+            return "must not be set together with spec.adopt; remove one of them"
+        },
+    ]
+}
