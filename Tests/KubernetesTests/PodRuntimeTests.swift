@@ -159,6 +159,56 @@ extension PodRuntimeTests {
         #expect(seen != nil)
     }
 
+    private func volume(_ name: String, of pod: Object) -> Object {
+        pod["spec", "volumes"].items.first { $0["name"].stringValue == name } ?? .null
+    }
+
+    @Test func `the work Pod starts without one of two stores, and gets its PVC later`()
+        async throws
+    {
+        var secret = ClusterSpec.Backup.SecretRef()
+        secret.name = "ca"
+        secret.key = "ca.crt"
+        var azure = ClusterSpec.Backup.Azure()
+        azure.account = "account"
+        azure.container = "backups"
+        azure.caSecretRef = secret
+        var record = recordWithStore()
+        record.accepted.spec.backup.secondary.store.azure = azure
+        let runtime = makeRuntime()
+        await runtime.maintain(record)
+        let first = try #require(server.object("Pod/db-work"))
+        #expect(first.labels["azure.workload.identity/use"] == "true")
+        #expect(volume("store-secret-0", of: first)["secret", "optional"] == true)
+        #expect(volume("store", of: first).isNull)
+
+        server.put(["metadata": ["name": "backups"]], at: "PersistentVolumeClaim/backups")
+        for _ in 0..<2 { await runtime.maintain(record) }
+        let second = try #require(server.object("Pod/db-work"))
+        #expect(volume("store", of: second)["persistentVolumeClaim"] == ["claimName": "backups"])
+    }
+
+    @Test(arguments: ["source", "backups"])
+    func `a standby's PVC is read-only unless backups go there`(name: String) async throws {
+        var pvc = ClusterSpec.Backup.PVC()
+        pvc.claimName = name
+        var standby = ClusterSpec.Standby()
+        standby.cluster = "source"
+        standby.store.pvc = pvc
+        var record = recordWithStore()
+        record.accepted.spec.standby = standby
+        for claim in ["source", "backups"] {
+            server.put(["metadata": ["name": .string(claim)]], at: "PersistentVolumeClaim/\(claim)")
+        }
+        await makeRuntime().maintain(record)
+        let pod = try #require(server.object("Pod/db-work"))
+        let mounts = pod["spec", "containers"].items[0]["volumeMounts"].items
+            .filter { $0["mountPath"].stringValue == "/mnt/\(name)" }
+        let readOnly: [Bool] = mounts.map { $0["readOnly"] == true }
+        #expect(readOnly == [name == "source"])
+        #expect(pod.labels["azure.workload.identity/use"] == nil)
+    }
+
     @Test func `a work Pod is no member, and a trashed work PVC gets a successor`() async throws {
         let runtime = makeRuntime()
         let record = recordWithStore()

@@ -114,7 +114,7 @@ private final class HeldWork: BackupWork {
         var spec = ClusterSpec()
         spec.backup.store.pvc = pvc
         let mounts = WorkMounts(spec)
-        #expect(mounts.claim?.mountPath == "/mnt/backups")
+        #expect(mounts.claims.map(\.mountPath) == ["/mnt/backups"])
         #expect(mounts.localSpec.backup.store.folder == "/mnt/backups/a/b")
         #expect(mounts.localSpec.backup.store.pvc == nil)
     }
@@ -151,6 +151,75 @@ private final class HeldWork: BackupWork {
         let file = try #require(stored?.accepted.spec.backup.store.s3?.credentialsFile)
         let text = String(decoding: try disk.read(file), as: UTF8.self)
         #expect(text == "[default]\naws_access_key_id = id\naws_secret_access_key = key\n")
+    }
+
+    private func azureStore(secret name: String) -> ClusterSpec.Backup.Store {
+        var secret = ClusterSpec.Backup.SecretRef()
+        secret.name = name
+        var azure = ClusterSpec.Backup.Azure()
+        azure.account = "account"
+        azure.container = name
+        azure.credentialsSecretRef = secret
+        var store = ClusterSpec.Backup.Store()
+        store.azure = azure
+        return store
+    }
+
+    private func mount(secret name: String, key: String) throws {
+        let mount = "\(WorkMounts.secretsPath)/\(name)"
+        try disk.createDirectory(mount)
+        try disk.replace("\(mount)/\(key)", with: Array("\(name)==\n".utf8))
+    }
+
+    @Test(arguments: [
+        ("AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_SAS_TOKEN"), ("storageKey", "AZURE_STORAGE_KEY"),
+    ])
+    func `an Azure Secret becomes a file of variables`(key: String, variable: String) throws {
+        var declared = record()
+        declared.accepted.spec.backup.store = azureStore(secret: "one")
+        #expect(try observe(declared).problem?.contains("AZURE_STORAGE_KEY") == true)
+        try mount(secret: "one", key: key)
+        #expect(try observe(declared).problem == nil)
+        let stored = try root.cluster(declared.cluster).record()
+        let file = try #require(stored?.accepted.spec.backup.store.azure?.credentialsFile)
+        #expect(try disk.read(file) == Array("\(variable)=one==\n".utf8))
+    }
+
+    @Test(arguments: [("one", "two"), ("two", "one")])
+    func `jobs start with the Secret of either store`(present: String, absent: String) async throws
+    {
+        var declared = record()
+        declared.accepted.spec.backup.store = azureStore(secret: "one")
+        declared.accepted.spec.backup.secondary.store = azureStore(secret: "two")
+        #expect(try observe(declared).problem?.contains("Secret one") == true)
+        try mount(secret: present, key: "AZURE_STORAGE_KEY")
+        let report = try observe(declared)
+        #expect(report.problem == nil)
+        let warnings: [String] = report.backups?.warnings ?? []
+        #expect(warnings.contains { $0.contains("Secret \(absent) does not exist") })
+        work.mayEnd.open()
+        let started = try await send(.startJob(job: .checkStore), 1)
+        #expect(started.job != nil)
+    }
+
+    @Test func `a standby needs its source's Secrets until it is promoted`() throws {
+        var keys = ClusterSpec.Backup.SecretRef()
+        keys.name = "keys"
+        keys.key = "key"
+        var standby = ClusterSpec.Standby()
+        standby.cluster = "source"
+        standby.store = azureStore(secret: "source")
+        var declared = record()
+        declared.accepted.spec.standby = standby
+        declared.accepted.spec.backup.keySecretRef = keys
+        let source = try #require(WorkMounts(declared.accepted.spec).localSpec.standbySource)
+        #expect(source.keyFile == WorkMounts.copiesPath + "/keys")
+        #expect(
+            source.store.azure?.credentialsFile == WorkMounts.copiesPath + "/standby-credentials"
+        )
+        #expect(try observe(declared).problem != nil)
+        declared.accepted.spec.standby?.promote = true
+        #expect(try observe(declared).problem == nil)
     }
 
     @Test func `jobs see no image as a member's binary`() throws {

@@ -19,8 +19,12 @@ struct JobMessages: Sendable {
         ("job backup ", "backup "),
         ("`etcd-operator ", "`kubectl etcd-operator "),
         ("s3.credentialsFile", "s3.credentialsSecretRef"),
+        ("azure.credentialsFile", "azure.credentialsSecretRef"),
+        ("gcs.credentialsFile", "gcs.credentialsSecretRef"),
         ("auth.credentialsFile", "auth.credentialsSecretRef"),
         ("s3.caFile", "s3.caSecretRef"),
+        ("azure.caFile", "azure.caSecretRef"),
+        ("gcs.caFile", "gcs.caSecretRef"),
         ("the file named by", "the Secret named by"),
         ("encryption.keyFile", "encryption.keySecretRef"),
         (

@@ -22,19 +22,40 @@ extension SecretCopy {
 
     private func content(on disk: any Disk) throws(OperatorError) -> [UInt8] {
         if let key = reference.key { return try value(of: key, on: disk) }
+        let text = try service == .azure ? azureVariables(on: disk) : awsProfile(on: disk)
+        return Array(text.utf8)
+    }
+
+    private func awsProfile(on disk: any Disk) throws(OperatorError) -> String {
         var keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]
-        let token = try onDisk { () throws(DiskError) in
-            try disk.status(mountPath + "/AWS_SESSION_TOKEN")
-        }
-        if token != nil { keys.append("AWS_SESSION_TOKEN") }
+        if try has("AWS_SESSION_TOKEN", on: disk) { keys.append("AWS_SESSION_TOKEN") }
         var profile = "[default]\n"
-        for key in keys {
-            let text = String(decoding: try value(of: key, on: disk), as: UTF8.self)
-            // A value that was made with `echo` ends in a newline.
-            let word = text.filter { !$0.isWhitespace }
-            profile += "\(key.lowercased()) = \(word)\n"
+        for key in keys { profile += "\(key.lowercased()) = \(try word(of: key, on: disk))\n" }
+        return profile
+    }
+
+    private func azureVariables(on disk: any Disk) throws(OperatorError) -> String {
+        let keys = [
+            "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING",
+        ]
+        var lines = ""
+        for key in keys where try has(key, on: disk) {
+            lines += "\(key)=\(try word(of: key, on: disk))\n"
         }
-        return Array(profile.utf8)
+        if !lines.isEmpty { return lines }
+        // etcd-druid's name for the account key.
+        guard try has("storageKey", on: disk) else { throw missing(keys.joined(separator: " or ")) }
+        return "AZURE_STORAGE_KEY=\(try word(of: "storageKey", on: disk))\n"
+    }
+
+    private func has(_ key: String, on disk: any Disk) throws(OperatorError) -> Bool {
+        let status = try onDisk { () throws(DiskError) in try disk.status("\(mountPath)/\(key)") }
+        return status != nil
+    }
+
+    /// A value that was made with `echo` ends in a newline.
+    private func word(of key: String, on disk: any Disk) throws(OperatorError) -> String {
+        String(decoding: try value(of: key, on: disk), as: UTF8.self).filter { !$0.isWhitespace }
     }
 
     private func value(of key: String, on disk: any Disk) throws(OperatorError) -> [UInt8] {
@@ -42,12 +63,16 @@ extension SecretCopy {
             return try disk.read("\(mountPath)/\(key)", maxSize: 1 << 20)
         } catch {
             guard error.kind == .notFound else { throw OperatorError(state: error) }
-            throw OperatorError(
-                .notFound,
-                "Secret \(reference.name) does not exist or has no key \(key)",
-                remedy: "create it in the cluster's namespace, or correct spec.backup"
-            )
+            throw missing(key)
         }
+    }
+
+    private func missing(_ key: String) -> OperatorError {
+        OperatorError(
+            .notFound,
+            "Secret \(reference.name) does not exist or has no key \(key)",
+            remedy: "create it in the cluster's namespace, or correct \(field)"
+        )
     }
 }
 

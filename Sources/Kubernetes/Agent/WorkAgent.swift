@@ -18,6 +18,10 @@ package final class WorkAgent: Sendable {
         var mounts: WorkMounts?
         /// Why the jobs' record is out of date.
         var saveFailure: OperatorError?
+        /// The directories that were created on claims.
+        var createdDirectories: Set<String> = []
+        /// Why the last job went without an optional claim.
+        var claimFailures: [OperatorError] = []
     }
 
     /// How long operators must be silent before the agent resumes the delta log unasked.
@@ -68,7 +72,8 @@ package final class WorkAgent: Sendable {
         var report = jobs.report()
         try volume.describe(mounts.localSpec.backup, in: &report)
         do throws(OperatorError) {
-            try prepareJobs()
+            let failures = try prepareJobs() + state.withLock { $0.claimFailures }
+            report.backups?.warnings += failures.map(\.description)
         } catch {
             report.problem = error.description
             report.backups?.failure = error.description
@@ -178,13 +183,29 @@ package final class WorkAgent: Sendable {
 
     // MARK: - Jobs
 
-    /// Updates the copies of the Secrets. Throws if a job would lack one, or read a stale record.
-    private func prepareJobs() throws(OperatorError) {
-        try ledger.withLock { _ throws(OperatorError) in
+    /// Updates the copies of the Secrets. Throws if a job would lack one that it needs, have no
+    /// store, or read a stale record.
+    ///
+    /// - Returns: What keeps one of two backup stores from being used.
+    @discardableResult
+    private func prepareJobs() throws(OperatorError) -> [OperatorError] {
+        try ledger.withLock { _ throws(OperatorError) -> [OperatorError] in
             let known = state.withLock { $0 }
             if let failure = known.saveFailure { throw failure }
-            let copies: [SecretCopy] = known.mounts?.copies ?? []
-            for copy in copies { try copy.update(on: volume.directory.disk) }
+            var failures: [String: OperatorError] = [:]
+            for copy in known.mounts?.copies ?? [] {
+                do throws(OperatorError) {
+                    try copy.update(on: volume.directory.disk)
+                } catch {
+                    guard copy.isOptional else { throw error }
+                    failures[copy.field] = error
+                }
+            }
+            // A job that still reads a promoted standby's source reports the missing file itself.
+            let stores: [ClusterSpec.StoreSlot] = [.primary, .secondary]
+            let unusable: [OperatorError] = stores.compactMap { failures[$0.path] }
+            if unusable.count == stores.count { throw unusable[0] }
+            return unusable
         }
     }
 
@@ -206,15 +227,31 @@ package final class WorkAgent: Sendable {
     /// A folder store creates only the last component of its path. The claim's volume may hang, so
     /// no request touches it.
     private func createStoreDirectory() throws(OperatorError) {
-        let mounts = state.withLock { $0.mounts }
-        guard let claim = mounts?.claim, let folder = mounts?.localSpec.backup.store.folder else {
-            return
+        let known = state.withLock { $0 }
+        var failures: [OperatorError] = []
+        for claim in known.mounts?.claims ?? [] {
+            // An optional claim is touched only until this succeeds, so that a volume that hangs
+            // later does not keep jobs from starting.
+            for directory in claim.directories
+            where !claim.isOptional || !known.createdDirectories.contains(directory) {
+                do throws(OperatorError) {
+                    try createDirectory(directory, on: claim)
+                    state.withLock { _ = $0.createdDirectories.insert(directory) }
+                } catch {
+                    guard claim.isOptional else { throw error }
+                    failures.append(error)
+                }
+            }
         }
+        state.withLock { $0.claimFailures = failures }
+    }
+
+    private func createDirectory(_ path: String, on claim: WorkMounts.Claim) throws(OperatorError) {
         guard volume.directory.isDirectory(claim.mountPath) else {
             let what = "PersistentVolumeClaim \(claim.name) is not mounted in \(identity.member)"
             throw OperatorError(.store, what)
         }
-        try volume.directory.createDirectory(folder)
+        try volume.directory.createDirectory(path)
     }
 
     /// While no operator is in contact, follows rotated Secrets and restarts the delta log, which

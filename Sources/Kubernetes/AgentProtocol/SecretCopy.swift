@@ -6,4 +6,10 @@ package struct SecretCopy: Hashable, Sendable {
     package let reference: ClusterSpec.Backup.SecretRef
     package let mountPath: String
     package let path: String
+    /// The store or encryption group that refers to the Secret.
+    package let field: String
+    /// Nil for encryption keys.
+    package let service: ClusterSpec.Backup.Service?
+    /// Jobs can start without it.
+    package let isOptional: Bool
 }

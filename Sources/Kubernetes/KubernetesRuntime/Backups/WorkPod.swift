@@ -35,7 +35,10 @@ final class WorkPod: Sendable {
         var missing: OperatorError?
         do throws(OperatorError) {
             found.pod = try await reader.pod(record.workPodName, of: record)
-            let proven = WorkObjects(record, defaults: context.podDefaults)
+            let absent = try await missingClaims(of: WorkMounts(record.accepted.spec))
+            found.missingClaims = absent
+            work.withLock { $0.missingClaims = absent }
+            let proven = WorkObjects(record, defaults: context.podDefaults, without: absent)
             found.claims = reader.cachedClaims(of: record)
             if found.pod.flatMap({ proven.currentClaim(in: found.claims)?.isMounted(by: $0) })
                 != true
@@ -71,20 +74,45 @@ final class WorkPod: Sendable {
 
     private func wantedFingerprint(of pod: PodView, _ record: ClusterRecord) -> String {
         let now = context.clocks.wallNow()
-        return WorkObjects(record, defaults: context.podDefaults, for: pod, at: now).fingerprint
+        let wanted = WorkObjects(
+            record,
+            defaults: context.podDefaults,
+            without: state.missingClaims,
+            for: pod,
+            at: now
+        )
+        return wanted.fingerprint
+    }
+
+    /// Kubernetes has no optional claims, so the Pod goes without these until they exist.
+    private func missingClaims(of mounts: WorkMounts) async throws(OperatorError) -> Set<String> {
+        var missing: Set<String> = []
+        for claim in mounts.claims where claim.isOptional {
+            let found = try await reader.read(
+                .claims,
+                claim.name,
+                namespace: context.name.namespace
+            )
+            if found == nil { missing.insert(claim.name) }
+        }
+        return missing
     }
 
     /// The kubelet would only wait for these. The agent reports a missing key.
     private func missingMount(of mounts: WorkMounts) async throws(OperatorError) -> OperatorError? {
         let namespace = context.name.namespace
-        var needed: [(APIResource, String)] = mounts.secrets.map { (.secrets, $0.name) }
-        if let claim = mounts.claim { needed.append((.claims, claim.name)) }
+        var needed: [(APIResource, String)] = []
+        for secret in mounts.secrets where !secret.isOptional {
+            needed.append((.secrets, secret.name))
+        }
+        for claim in mounts.claims where !claim.isOptional { needed.append((.claims, claim.name)) }
+        let fields = mounts.localSpec.standby == nil ? "spec.backup" : "spec.backup or spec.standby"
         for (resource, name) in needed {
             if try await reader.read(resource, name, namespace: namespace) != nil { continue }
             return OperatorError(
                 .notFound,
                 "\(resource.kind) \(name) does not exist in namespace \(namespace)",
-                remedy: "create it, or correct spec.backup"
+                remedy: "create it, or correct \(fields)"
             )
         }
         return nil

@@ -30,6 +30,8 @@ struct WorkState: Sendable {
     var mayHoldSafetyBackup = true
     /// The next Pod gets a `spec.pod` that the members have not proven.
     var triesLatestSettings = false
+    /// The optional PVCs that did not exist when they were last read.
+    var missingClaims: Set<String> = []
 
     mutating func update(
         _ new: WorkReport?,

@@ -13,7 +13,13 @@ extension ObjectState {
         }
         guard mayCreate else { return [] }
         guard let pod = work.pod else { return work.lacksMount ? [] : createWorkPod(work) }
-        let wanted = WorkObjects(record, defaults: defaults, for: pod, at: now)
+        let wanted = WorkObjects(
+            record,
+            defaults: defaults,
+            without: work.missingClaims,
+            for: pod,
+            at: now
+        )
         guard let claim = wanted.currentClaim(in: work.claims), claim.isMounted(by: pod) else {
             return removeWorkPod(pod, work, because: "its PVC is trashed, deleted or lost")
         }
@@ -46,6 +52,7 @@ extension ObjectState {
         let wanted = WorkObjects(
             record,
             defaults: defaults,
+            without: work.missingClaims,
             hasLatestSettings: work.triesLatestSettings
         )
         if let claim = wanted.currentClaim(in: work.claims) {

@@ -31,8 +31,10 @@ package struct ObjectState: Sendable {
         var pod: PodView?
         /// All work PVCs, trashed ones included.
         var claims: [ClaimView] = []
-        /// A Secret or PVC that the spec names does not exist.
+        /// A Secret or PVC that the Pod needs does not exist.
         var lacksMount = false
+        /// The optional PVCs that do not exist.
+        var missingClaims: Set<String> = []
         var isNodeDown = false
         var isReachable = false
         /// Why its agent has been unreachable for `spec.healing.replaceAfter`.

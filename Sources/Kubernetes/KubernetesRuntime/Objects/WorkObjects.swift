@@ -10,13 +10,24 @@ struct WorkObjects: Sendable {
     private let template: PodTemplate
     private let pullPolicy: String?
     let mounts: WorkMounts
+    private let storeClaims: [WorkMounts.Claim]
 
-    /// - Parameter hasLatestSettings: Use the accepted `spec.pod`, even before it is rolled out.
-    init(_ record: ClusterRecord, defaults: PodDefaults, hasLatestSettings: Bool = false) {
+    private static let azureIdentityLabel = "azure.workload.identity/use"
+
+    /// - Parameters:
+    ///   - missingClaims: Optional claims to leave out, since a Pod would wait for them.
+    ///   - hasLatestSettings: Use the accepted `spec.pod`, even before it is rolled out.
+    init(
+        _ record: ClusterRecord,
+        defaults: PodDefaults,
+        without missingClaims: Set<String> = [],
+        hasLatestSettings: Bool = false
+    ) {
         self.record = record
         objects = ClusterObjects(record, owner: defaults.owner)
         pullPolicy = defaults.pullPolicy
         mounts = WorkMounts(record.accepted.spec)
+        storeClaims = mounts.claims.filter { !$0.isOptional || !missingClaims.contains($0.name) }
         // No rollout applies: the Pod has the operator's image.
         var current = record
         current.members = []
@@ -41,9 +52,20 @@ struct WorkObjects: Sendable {
     /// It keeps the proven settings, so that a bad edit stops no backup. But the edit may be the
     /// fix for a Pod that cannot start, and a restore or rollout may be waiting for that Pod. So a
     /// Pod that does not start alternates between the two.
-    init(_ record: ClusterRecord, defaults: PodDefaults, for pod: PodView, at now: Timestamp) {
-        let proven = WorkObjects(record, defaults: defaults)
-        let latest = WorkObjects(record, defaults: defaults, hasLatestSettings: true)
+    init(
+        _ record: ClusterRecord,
+        defaults: PodDefaults,
+        without missingClaims: Set<String>,
+        for pod: PodView,
+        at now: Timestamp
+    ) {
+        let proven = WorkObjects(record, defaults: defaults, without: missingClaims)
+        let latest = WorkObjects(
+            record,
+            defaults: defaults,
+            without: missingClaims,
+            hasLatestSettings: true
+        )
         let isLatest = pod.fingerprint == latest.fingerprint
         let age = now.since(pod.creationTime ?? now)
         let isStuck = !pod.container.hasStarted && age >= .seconds(120)
@@ -96,11 +118,14 @@ struct WorkObjects: Sendable {
 
     // MARK: - Pod
 
-    /// Covers the inputs rather than the rendered Pod.
+    /// Covers the inputs rather than the rendered Pod. Whether a Secret is optional matters only
+    /// when the Pod starts, and is left out so that a promotion does not replace the Pod.
     var fingerprint: String {
-        var parts: [String] = [template.fingerprint, mounts.claim?.name ?? ""]
+        let claims: [String] = storeClaims.map { $0.isReadOnly ? "\($0.name):ro" : $0.name }
+        var parts: [String] = [template.fingerprint, claims.joined(separator: ",")]
         parts.append(record.accepted.spec.backup.serviceAccountName ?? "")
         for secret in mounts.secrets { parts.append(secret.name) }
+        if mounts.needsAzureIdentity { parts.append(Self.azureIdentityLabel) }
         return String(sha256(of: parts.joined(separator: "\n")).prefix(16))
     }
 
@@ -111,6 +136,9 @@ struct WorkObjects: Sendable {
             pod["metadata", "labels", key] = .null
         }
         pod["metadata", "labels", MetadataKey.role] = "work"
+        if mounts.needsAzureIdentity, pod["metadata", "labels", Self.azureIdentityLabel].isNull {
+            pod["metadata", "labels", Self.azureIdentityLabel] = "true"
+        }
         pod["metadata", "annotations", MetadataKey.template] = .string(fingerprint)
         let affinity = record.accepted.spec.workPod.affinity.map { Object($0) } ?? .null
         pod["spec", "affinity", "podAntiAffinity"] = affinity["podAntiAffinity"]
@@ -128,13 +156,22 @@ struct WorkObjects: Sendable {
         }
         for (index, secret) in mounts.secrets.enumerated() {
             let volume = Object.string("store-secret-\(index)")
-            volumes.append(["name": volume, "secret": ["secretName": .string(secret.name)]])
+            var source: Object = ["secretName": .string(secret.name)]
+            if secret.isOptional { source["optional"] = true }
+            volumes.append(["name": volume, "secret": source])
             volumeMounts.append(["name": volume, "mountPath": .string(secret.mountPath)])
         }
-        if let store = mounts.claim {
-            let source: Object = ["claimName": .string(store.name)]
-            volumes.append(["name": "store", "persistentVolumeClaim": source])
-            volumeMounts.append(["name": "store", "mountPath": .string(store.mountPath)])
+        for (index, store) in storeClaims.enumerated() {
+            let volume = Object.string(index == 0 ? "store" : "store-\(index)")
+            var source: Object = ["claimName": .string(store.name)]
+            var mount: Object = ["name": volume, "mountPath": .string(store.mountPath)]
+            if store.isReadOnly {
+                // Without the first, the kubelet would change the group of the source's files.
+                source["readOnly"] = true
+                mount["readOnly"] = true
+            }
+            volumes.append(["name": volume, "persistentVolumeClaim": source])
+            volumeMounts.append(mount)
         }
         var variables = container["env"].items
         var environment = WorkMounts.environment(volume: statePath, namespace: record.namespace)
