@@ -34,7 +34,8 @@ commonLabels: {}
 commonAnnotations: {}
 
 # Creates the PersistentVolumeClaim NAME-backups and makes it the backup store. Uninstalling keeps
-# it. Set backup.schedule too. For S3 or a claim of your own, set backup.store instead.
+# it. Set backup.schedule too. For S3, Azure, Google Cloud Storage or a claim of your own, set
+# backup.store instead. For a copy in one of those, set backup.secondary.store.
 backupVolume:
   enabled: false
   size: 10Gi

@@ -18,13 +18,23 @@ import Testing
     }
 
     private func fields<Kind>(of schema: Schema<Kind>) -> [String] {
-        ["| Field | Default | Edit | Description |", "|---|---|---|---|"]
-            + schema.fields.map { field in
-                let value = field.isRequired ? "required" : field.defaultText.map { "`\($0)`" }
-                let edit = schema.convergence(of: field.path)?.rawValue
-                let text = "\(field.summary) Accepts \(field.type.expectation)."
-                return row("`\(field.path)`", value ?? "", edit ?? "", text)
+        var rows = ["| Field | Default | Edit | Description |", "|---|---|---|---|"]
+        let copies: [FieldPath] = [ClusterSpec.StoreSlot.secondary, .standby]
+            .map { FieldPath(parsing: $0.path) }
+        for field in schema.fields {
+            let edit = schema.convergence(of: field.path)?.rawValue ?? ""
+            if let store = copies.first(where: field.path.isBelow) {
+                let summary = schema.group(store)?.summary ?? ""
+                let text = "\(summary) Has the fields of `spec.backup.store`."
+                let line = row("`\(store)`", "", edit, text)
+                if rows.last != line { rows.append(line) }
+                continue
             }
+            let value = field.isRequired ? "required" : field.defaultText.map { "`\($0)`" }
+            let text = "\(field.summary) Accepts \(field.type.expectation)."
+            rows.append(row("`\(field.path)`", value ?? "", edit, text))
+        }
+        return rows
     }
 
     private func status<Kind>(of schema: Schema<Kind>) -> [String] {

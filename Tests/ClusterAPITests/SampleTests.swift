@@ -29,6 +29,14 @@ import YAML
         }
     }
 
+    @Test(arguments: ["azure-backup", "gcs-backup", "s3-backup", "standby"])
+    func `a Kubernetes backup sample is accepted there without a warning`(name: String) throws {
+        let nodes = try documents(in: "../kubernetes/samples/\(name).yaml")
+        let decoded = EtcdCluster.decode(try #require(nodes.first).tree)
+        #expect(decoded.problems.isEmpty, "\(decoded.problems)")
+        #expect(decoded.resource?.problems(on: .kubernetes).isEmpty == true)
+    }
+
     @Test func `samples have distinct names and port blocks`() throws {
         let clusters = try fileNames(in: Self.folder).map { try sample($0) }
         let names = Set(clusters.map { $0.metadata.name })

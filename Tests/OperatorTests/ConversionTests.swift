@@ -213,7 +213,40 @@ import YAML
         #expect(try converted(month).spec.backup.retention.policy == .window)
     }
 
-    @Test(arguments: ["provider: gcp, container: b", "provider: ECS, container: b", "provider: S3"])
+    @Test(arguments: ["gcp", "GCS"])
+    func `a druid store on Google keeps its bucket and its Secret`(provider: String) throws {
+        let store = """
+            store: { provider: \(provider), container: vault, prefix: a, secretRef: { name: key },
+              endpointOverride: 'https://gcs.example.com/storage/v1/' }
+            """
+        let (spec, result) = try converted(Self.druid(backup: store.replacing("\n", with: "")))
+        let gcs = try #require(spec.backup.store.gcs)
+        #expect(gcs.bucket == "vault")
+        #expect(gcs.prefix == "a")
+        #expect(gcs.endpoint == "https://gcs.example.com")
+        #expect(gcs.credentialsSecretRef?.name == "key")
+        #expect(gcs.credentialsSecretRef?.key == "serviceaccount.json")
+        #expect(spec.backup.continuous.isEnabled)
+        #expect(result.lostProtections.isEmpty)
+    }
+
+    @Test(arguments: ["azure", "ABS"])
+    func `a druid store on Azure leads nowhere until its account is set`(provider: String) throws {
+        let store = "store: { provider: \(provider), container: vault, secretRef: { name: key } }"
+        let (spec, result) = try converted(Self.druid(backup: store))
+        let azure = try #require(spec.backup.store.azure)
+        #expect(azure.container == "vault")
+        #expect(azure.endpoint == "https://placeholder.invalid")
+        #expect(azure.credentialsSecretRef?.name == "key")
+        #expect(azure.credentialsSecretRef?.key == nil)
+        let warning = try #require(result.problems.first { $0.path == "spec.backup.store" })
+        #expect(warning.message.contains("storageAccount"))
+    }
+
+    @Test(arguments: [
+        "provider: Swift, container: b", "provider: ECS, container: b", "provider: S3",
+        "provider: gcp",
+    ])
     func `a druid store that cannot be converted is reported as a loss`(store: String) throws {
         let text = Self.druid(backup: "fullSnapshotSchedule: '0 1 * * *', store: { \(store) }")
         let (spec, result) = try converted(text)

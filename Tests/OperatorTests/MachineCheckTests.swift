@@ -24,6 +24,7 @@ import Testing
         ("engine: {type: etcd, etcd: {binary: no-such-etcd}}", "is not in PATH"),
         ("backup: {store: {file: {path: /nonexistent/b/}}}", "directory /nonexistent does not"),
         ("backup: {encryption: {keyFile: /etc/passwd}}", "chmod 600"),
+        ("standby: {cluster: b, store: {file: {path: /nonexistent}}}", "/nonexistent does not"),
         ("storage: {paths: [/etc/passwd]}", "is not a directory"),
         ("restore: {id: r, from: {file: gone.db}}", "/nonexistent/gone.db does not exist"),
         ("network: {address: 203.0.113.77}", "cannot listen"),

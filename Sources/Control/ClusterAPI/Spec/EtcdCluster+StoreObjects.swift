@@ -8,7 +8,7 @@ extension EtcdCluster {
             keysPath,
             isAlternative: true,
             "Kubernetes only. A Secret in place of keyFile."
-        ),
+        )
     ]
 
     static let secretSummary = "Name of a Secret in the cluster's namespace."

@@ -23,7 +23,9 @@ struct StoreSchema: Sendable {
             "azure": "Stores backups in a container of Azure Blob Storage.",
             "gcs": "Stores backups in a bucket of Google Cloud Storage.",
         ]
-        var groups = summaries.map { FieldGroup("\(path).\($0.key)", isAlternative: true, $0.value) }
+        var groups = summaries.map {
+            FieldGroup("\(path).\($0.key)", isAlternative: true, $0.value)
+        }
         for service in Service.allCases {
             for name in ["ca", "credentials"] {
                 let summary = "Kubernetes only. A Secret in place of \(name)File."

@@ -56,11 +56,12 @@ extension Declaration {
             if findProgram(path) != nil { return nil }
             return "\(path) is not in PATH on this machine; install it, or give its full path"
         }
-        let isStore = field == "spec.backup.store.file.path"
+        let isStore = field.hasSuffix(".store.file.path")
         let status: FileStatus?
         do throws(DiskError) {
             status = try FileDisk().status(path)
-            if isStore, status == nil {
+            // A standby only reads its store, so nothing creates that directory.
+            if isStore, field.hasPrefix("spec.backup."), status == nil {
                 let parent = absolutePath(path).parent
                 if try FileDisk().status(parent)?.isDirectory == true { return nil }
                 return "the parent directory \(parent) does not exist on this machine; create it"
@@ -80,7 +81,7 @@ extension Declaration {
         if isBinary {
             return isProgram(path) ? nil : "\(path) is not executable; run `chmod +x \(path)`"
         }
-        if field == "spec.backup.store.s3.caFile" { return nil }
+        if field.hasSuffix(".caFile") { return nil }
         do throws(OperatorError) {
             try checkSecret(path)
             return nil
