@@ -127,6 +127,10 @@ import Testing
             to: .init(revision: 1, time: noon)
         )
         backup.drill = BackupStatus.Drill(time: noon, message: "m", seconds: 1)
+        var secondary = BackupStatus.Secondary(store: "/c")
+        (secondary.last, secondary.message) = ("full-1", "m")
+        (secondary.time, secondary.behindSince) = (noon, noon)
+        backup.secondary = secondary
         status.backup = backup
         var restore = RestoreStatus(id: "r", phase: .done, message: "m", time: noon, revision: 1)
         (restore.authAsOf, restore.seconds) = (noon, 1)

@@ -141,6 +141,25 @@ package struct BackupStatus: Hashable, Sendable, Codable {
     package var recoverable: Recoverable?
     /// Nil where nobody has made any.
     package var drill: Drill?
+    /// Nil without `spec.backup.secondary`. The other fields cover both stores.
+    package var secondary: Secondary?
+
+    /// The secondary backup store.
+    package struct Secondary: Hashable, Sendable, Codable {
+        package var store: String
+        package var count = 0
+        /// The name and start time of its newest backup.
+        package var last: String?
+        package var time: Timestamp?
+        /// The time of the oldest backup or segment that it still has to receive.
+        package var behindSince: Timestamp?
+        /// Why it cannot be read or written.
+        package var message: String?
+
+        package init(store: String) {
+            self.store = store
+        }
+    }
 
     /// The last restore that was made only to see whether there could be one.
     package struct Drill: Hashable, Sendable, Codable {

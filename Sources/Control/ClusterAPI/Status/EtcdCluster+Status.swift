@@ -46,6 +46,34 @@ extension EtcdCluster {
         StatusField("status.backup.next", .time, "Time of the next scheduled backup."),
         StatusField("status.backup.underWay", .text, "Backup operation in progress, if any."),
         StatusField("status.backup.message", .text, "Why the last backup attempt failed."),
+        StatusField("status.backup.secondary", .object, "Status of the secondary backup store."),
+        StatusField("status.backup.secondary.store", .text, "Location of the secondary store."),
+        StatusField(
+            "status.backup.secondary.count",
+            .integer,
+            "Number of backups in the secondary store."
+        ),
+        StatusField(
+            "status.backup.secondary.last",
+            .text,
+            "Name of the latest backup in the secondary store."
+        ),
+        StatusField(
+            "status.backup.secondary.time",
+            .time,
+            "Time at which the latest backup in the secondary store started."
+        ),
+        StatusField(
+            "status.backup.secondary.behindSince",
+            .time,
+            "Time of the oldest backup or delta log segment that the secondary store still has "
+                + "to receive. Absent when it is up to date."
+        ),
+        StatusField(
+            "status.backup.secondary.message",
+            .text,
+            "Why the secondary store cannot be read or written."
+        ),
         StatusField(
             "status.backup.log",
             .object,
