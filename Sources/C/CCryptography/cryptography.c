@@ -5,6 +5,7 @@
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -95,6 +96,26 @@ void ccrypto_hmac_sha256(const uint8_t *key, long key_count, const uint8_t *mess
                 EVP_MAC_final(context, code, &written, 32) == 1,
             "compute HMAC-SHA256");
     EVP_MAC_CTX_free(context);
+}
+
+long ccrypto_sign_rs256(const char *pem, const uint8_t *message, long count, uint8_t *signature,
+                        long capacity) {
+    initialize();
+    BIO *source = BIO_new_mem_buf(pem, -1);
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    require(source && context, "start a signature");
+    // Without a passphrase, OpenSSL would prompt for one on the terminal.
+    char passphrase[] = "";
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(source, NULL, NULL, passphrase);
+    size_t written = (size_t)capacity;
+    bool is_signed = key && EVP_PKEY_is_a(key, "RSA") &&
+                     EVP_DigestSignInit_ex(context, NULL, "SHA256", NULL, NULL, key, NULL) == 1 &&
+                     EVP_DigestSign(context, signature, &written, message, (size_t)count) == 1;
+    EVP_MD_CTX_free(context);
+    EVP_PKEY_free(key);
+    BIO_free(source);
+    ERR_clear_error();
+    return is_signed ? (long)written : 0;
 }
 
 void ccrypto_random(uint8_t *bytes, long count) {

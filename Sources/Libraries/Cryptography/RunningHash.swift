@@ -3,7 +3,7 @@ import CCryptography
 package typealias SHA256 = RunningHash<SHA256Algorithm>
 /// Not collision-resistant: only for the IDs that etcd derives with it.
 package typealias SHA1 = RunningHash<SHA1Algorithm>
-/// Not collision-resistant: only for S3's `Content-MD5`.
+/// Not collision-resistant: only for the checksums that backup stores verify.
 package typealias MD5 = RunningHash<MD5Algorithm>
 
 package protocol HashAlgorithm: Sendable {

@@ -1,4 +1,4 @@
-// Hashes, HMAC, AES-256-GCM and random bytes from OpenSSL's libcrypto.
+// Hashes, HMAC, RSA signatures, AES-256-GCM and random bytes from OpenSSL's libcrypto.
 //
 // Any thread may call these functions, and threads may share what they pass as const. A pointer to
 // no bytes may be NULL. If OpenSSL lacks memory, entropy or an algorithm, the process prints the
@@ -26,6 +26,11 @@ void ccrypto_hash_digest(const ccrypto_hash *_Nonnull hash, uint8_t *_Nonnull di
 /// Writes 32 bytes.
 void ccrypto_hmac_sha256(const uint8_t *_Nullable key, long key_count,
                          const uint8_t *_Nullable message, long count, uint8_t *_Nonnull code);
+
+/// Signs with RSASSA-PKCS1-v1_5 and SHA-256, and returns the size of the signature. Returns 0 if
+/// `pem` is not an unencrypted RSA private key, or if the signature exceeds `capacity`.
+long ccrypto_sign_rs256(const char *_Nonnull pem, const uint8_t *_Nullable message, long count,
+                        uint8_t *_Nonnull signature, long capacity);
 
 void ccrypto_random(uint8_t *_Nullable bytes, long count);
 
