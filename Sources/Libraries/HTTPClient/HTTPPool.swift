@@ -1,7 +1,7 @@
 import Dispatch
 import Synchronization
 
-/// Sends requests from async code without blocking a cooperative thread.
+/// Sends requests without blocking the caller's thread.
 ///
 /// Each request in progress has its own connection and thread, so a slow request delays no other.
 /// Canceling the calling task aborts the request within about a second.
@@ -28,7 +28,7 @@ package final class HTTPPool: Sendable {
             let target = "\(request.method.rawValue) \(request.address)"
             throw HTTPError(kind: .canceled, description: "\(target): canceled")
         }
-        let worker = idle.withLock { $0.popLast() } ?? Worker(configuration)
+        let worker = takeWorker()
         let outcome: Outcome = await withTaskCancellationHandler {
             await withCheckedContinuation { (continuation: CheckedContinuation<Outcome, Never>) in
                 worker.queue.async { continuation.resume(returning: worker.send(request, receive)) }
@@ -36,6 +36,24 @@ package final class HTTPPool: Sendable {
         } onCancel: {
             worker.cancel()
         }
+        return try finish(worker, outcome)
+    }
+
+    /// Starts a request from synchronous code, which must then call `wait` or `cancel` once.
+    package func start(_ request: HTTPRequest) -> PendingResponse {
+        let worker = takeWorker()
+        worker.queue.async { worker.outcome = worker.send(request, nil) }
+        return PendingResponse(request: request, pool: self, worker: worker)
+    }
+
+    private func takeWorker() -> Worker {
+        idle.withLock { $0.popLast() } ?? Worker(configuration)
+    }
+
+    fileprivate func finish(
+        _ worker: Worker,
+        _ outcome: Outcome
+    ) throws(HTTPError) -> HTTPResponse {
         // A failure drops the worker: HTTP/2 would reuse a dead connection after a timeout.
         let response = try outcome.get()
         if !worker.isCanceled {
@@ -45,12 +63,35 @@ package final class HTTPPool: Sendable {
     }
 }
 
+/// A request in progress on a thread of an `HTTPPool`.
+package struct PendingResponse {
+    package let request: HTTPRequest
+    fileprivate let pool: HTTPPool
+    fileprivate let worker: Worker
+
+    /// Blocks until the request has ended.
+    package func wait() throws(HTTPError) -> HTTPResponse {
+        guard let outcome = worker.queue.sync(execute: { worker.outcome.take() }) else {
+            fatalError("waited twice for \(request.address)")
+        }
+        return try pool.finish(worker, outcome)
+    }
+
+    /// Aborts the request, and blocks until its body is no longer read.
+    package func cancel() {
+        worker.cancel()
+        worker.queue.sync {}
+    }
+}
+
 private typealias Outcome = Result<HTTPResponse, HTTPError>
 
-/// Unchecked because `connection` is used only on `queue`.
+/// Unchecked because `connection` and `outcome` are used only on `queue`.
 private final class Worker: @unchecked Sendable {
     /// A serial queue gets a thread even when all cores are busy; a concurrent queue does not.
     let queue = DispatchQueue(label: "http")
+    /// The result of a started request, until it is collected.
+    var outcome: Outcome?
     private let connection: HTTPConnection
     private let canceled = Mutex(false)
 
