@@ -89,7 +89,7 @@ import Testing
             "kAFQmDzST7DWlj99KOF/cg==", "DMF1ucDxtqgxw5niaXcmYQ==", "GH70Q2Ei0cwvQNwrkvDroA==",
             "SooI8J03tzeVZJA4QItfMw==",
         ]
-        #expect(sums == expected)
+        #expect(sums.sorted() == expected.sorted())
     }
 
     @Test func `encryption headers are sent only on requests that start an object`() async throws {

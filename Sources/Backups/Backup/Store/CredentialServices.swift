@@ -17,18 +17,12 @@ struct CredentialServices {
         region: String
     ) throws(StoreError) -> S3Credentials.Known {
         let endpoint = variable("AWS_ENDPOINT_URL_STS") ?? awsEndpoint(of: "sts", in: region)
-        let fields: [(String, String)] = [
+        let fields: Fields = [
             ("Action", "AssumeRoleWithWebIdentity"), ("RoleArn", role),
             ("RoleSessionName", variable("AWS_ROLE_SESSION_NAME") ?? "etcd-operator"),
             ("Version", "2011-06-15"), ("WebIdentityToken", token),
         ]
-        let form = fields.map { "\($0)=\(percentEncoded($1))" }.joined(separator: "&")
-        let request = HTTPRequest(
-            .post,
-            "\(withoutTrailingSlashes(endpoint))/",
-            headers: [("Content-Type", "application/x-www-form-urlencoded")],
-            body: HTTPBody(Array(form.utf8))
-        )
+        let request = HTTPRequest(posting: fields, to: "\(withoutTrailingSlashes(endpoint))/")
         let response = try send(request, over: connection(timeout: .seconds(30), usesProxy: true))
         let result = XMLTree(response.body)?.child("AssumeRoleWithWebIdentityResult")?
             .child("Credentials")

@@ -1,4 +1,6 @@
+import FoundationEssentials
 import Glibc
+import HTTPClient
 import PlainText
 
 /// As AWS signs it: all but letters, digits and `-._~` (RFC 3986, 2.3).
@@ -12,11 +14,42 @@ func percentEncoded(_ text: String, keeping others: String = "") -> String {
     }.joined()
 }
 
+/// Headers, query parameters or the fields of a form.
+typealias Fields = [(name: String, value: String)]
+
+/// The fields sorted by name, after a `?`; empty if there are none.
+func queryString(_ query: Fields) -> String {
+    query.isEmpty ? "" : "?" + formEncoded(query.sorted { $0.name < $1.name })
+}
+
+private func formEncoded(_ fields: Fields) -> String {
+    fields.map { "\(percentEncoded($0.name))=\(percentEncoded($0.value))" }.joined(separator: "&")
+}
+
+extension HTTPRequest {
+    init(posting form: Fields, to url: String) {
+        self.init(
+            .post,
+            url,
+            headers: [("Content-Type", "application/x-www-form-urlencoded")],
+            body: HTTPBody(Array(formEncoded(form).utf8))
+        )
+    }
+}
+
 /// Blocks this thread for so long, or until a signal comes.
 package func sleep(for duration: Duration) {
     let (seconds, attoseconds) = duration.components
     var time = timespec(tv_sec: Int(seconds), tv_nsec: Int(attoseconds / 1_000_000_000))
     unsafe nanosleep(&time, nil)
+}
+
+/// Encodes a value of strings and integers, which cannot fail.
+func encodedAsJSON(_ value: some Encodable) -> [UInt8] {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    guard let data = try? encoder.encode(value) else { fatalError("cannot encode JSON") }
+    return Array(data)
 }
 
 /// As the text of an element.

@@ -128,6 +128,17 @@ extension ObjectStore {
         }
     }
 
+    /// Compares sizes after an upload: a successful response does not prove that all was stored.
+    func checkSize(of name: String, uploaded: Int64, reported: String?) throws(StoreError) {
+        let stored = reported.flatMap { Int64($0) }
+        guard stored != uploaded else { return }
+        throw StoreError(
+            .damaged,
+            "\(place)/\(name): uploaded \(uploaded) bytes, but the backup store reports "
+                + (stored.map { "\($0)" } ?? "no size")
+        )
+    }
+
     /// All of a small object.
     package func read(_ name: String, atMost limit: Int) throws(StoreError) -> [UInt8] {
         var bytes: [UInt8] = []

@@ -1,6 +1,5 @@
 package import ClusterAPI
 package import DiskIO
-import PlainText
 
 /// Finds and renews the credentials for S3.
 ///
@@ -28,18 +27,12 @@ package final class S3Credentials {
         }
     }
 
-    private static let renewalMargin = Duration.seconds(300)
-    private static let renewalRetryInterval = Duration.seconds(30)
-
     private let file: String?
     private let profileName: String?
     private let disk: any Disk
     private let variable: (String) -> String?
-    private let now: () -> Timestamp
     private let services: CredentialServices
-    private var cached: Known?
-    /// When to replace `cached`; nil: only after the store rejects it.
-    private var renewalTime: Timestamp?
+    private let cache: CredentialCache<Known>
 
     /// - Parameters:
     ///   - file: In the format of `~/.aws/credentials`.
@@ -52,16 +45,12 @@ package final class S3Credentials {
         variable: @escaping (String) -> String?,
         now: @escaping () -> Timestamp
     ) {
-        let nonEmpty: (String) -> String? = { name in
-            // Values from a Secret or an environment file often end with a line break.
-            let value = trimmed(variable(name) ?? "")
-            return value.isEmpty ? nil : value
-        }
+        let nonEmpty = ignoringBlanks(variable)
         self.file = file
         profileName = profile == "" ? nil : profile
         self.disk = disk
         self.variable = nonEmpty
-        self.now = now
+        cache = CredentialCache(now: now)
         services = CredentialServices(variable: nonEmpty)
     }
 
@@ -69,30 +58,19 @@ package final class S3Credentials {
     var caBundle: String? { variable("AWS_CA_BUNDLE") }
 
     package func current(region: String) throws(StoreError) -> Known {
-        if let cached {
-            guard let renewalTime, renewalTime <= now() else { return cached }
-        }
-        do throws(StoreError) {
+        try cache.current { () throws(StoreError) in
             let found = try find(region: region)
-            cached = found
-            renewalTime = found.expiry?.advanced(by: .zero - S3Credentials.renewalMargin)
-            return found
-        } catch {
-            // A failed renewal matters only once the old keys have expired.
-            guard let cached, let expiry = cached.expiry, now() < expiry else { throw error }
-            renewalTime = min(expiry, now().advanced(by: S3Credentials.renewalRetryInterval))
-            return cached
+            return (found, found.expiry)
         }
     }
 
     /// Makes the next call of `current` look the credentials up again, after a store rejected them.
     /// Returns false if that cannot give other ones.
     func expire() -> Bool {
-        guard let cached else { return false }
+        guard let cached = cache.value else { return false }
         let isFromEnvironment = cached.accessKey == variable("AWS_ACCESS_KEY_ID")
         guard cached.token != nil || file != nil || !isFromEnvironment else { return false }
-        renewalTime = Timestamp(seconds: 0)
-        return true
+        return cache.expire()
     }
 
     private func find(region: String) throws(StoreError) -> Known {
@@ -101,7 +79,7 @@ package final class S3Credentials {
         if let found = try fromSharedFiles(region: region) { return found }
         if let found = try fromContainer() { return found }
         if let found = try services.instanceCredentials() { return found }
-        if cached?.expiry != nil {
+        if cache.value?.expiry != nil {
             throw StoreError(
                 .unavailable,
                 "cannot renew the S3 credentials: the instance metadata service returned none"
@@ -119,7 +97,9 @@ package final class S3Credentials {
 
     private func fromCredentialsFile(_ path: String) throws(StoreError) -> Known {
         var profile = AWSProfile(name: profileName ?? "default")
-        profile.merge(try read(path, remedy: "check spec.backup.store.s3.credentialsFile"))
+        profile.merge(
+            try disk.credentials(at: path, remedy: "check spec.backup.store.s3.credentialsFile")
+        )
         guard let keys = profile.keys else { throw unusable(profile, in: path) }
         return keys
     }
@@ -139,7 +119,7 @@ package final class S3Credentials {
         guard let role = variable("AWS_ROLE_ARN"),
             let path = variable("AWS_WEB_IDENTITY_TOKEN_FILE")
         else { return nil }
-        let token = try read(path, remedy: "check AWS_WEB_IDENTITY_TOKEN_FILE")
+        let token = try disk.credentials(at: path, remedy: "check AWS_WEB_IDENTITY_TOKEN_FILE")
         return try services.assumeRole(role, webIdentityToken: token, region: region)
     }
 
@@ -154,12 +134,14 @@ package final class S3Credentials {
             // As in the SDKs, a file in an inaccessible directory counts as absent: after `sudo`,
             // HOME may be another user's.
             guard let status = try? disk.status(path), status.size > 0 else { continue }
-            profile.merge(try read(path, remedy: "make it readable for the operator's user"))
+            profile.merge(
+                try disk.credentials(at: path, remedy: "make it readable for the operator's user")
+            )
         }
         if let role = profile.settings["role_arn"] {
             // Keys beside a role are only for assuming that role.
             if let path = profile.settings["web_identity_token_file"] {
-                let token = try read(path, remedy: "check web_identity_token_file")
+                let token = try disk.credentials(at: path, remedy: "check web_identity_token_file")
                 return try services.assumeRole(role, webIdentityToken: token, region: region)
             }
         } else if let keys = profile.keys {
@@ -174,7 +156,10 @@ package final class S3Credentials {
         guard let endpoint = try ContainerEndpoint.find(variable: variable) else { return nil }
         var token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN")
         if let path = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") {
-            token = try read(path, remedy: "check AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")
+            token = try disk.credentials(
+                at: path,
+                remedy: "check AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"
+            )
         }
         return try services.containerCredentials(at: endpoint, token: token)
     }
@@ -184,15 +169,6 @@ package final class S3Credentials {
     private func expandingHome(_ path: String) -> String {
         guard path.hasPrefix("~/"), let home = variable("HOME") else { return path }
         return "\(withoutTrailingSlashes(home))\(path.dropFirst())"
-    }
-
-    /// The text of a file, without surrounding whitespace.
-    private func read(_ path: String, remedy: String) throws(StoreError) -> String {
-        do throws(DiskError) {
-            return trimmed(decodedText(try disk.read(path, maxSize: 1 << 20)))
-        } catch {
-            throw StoreError(.misconfigured, error.description, remedy: remedy)
-        }
     }
 
     private func unusable(_ profile: AWSProfile, in files: String) -> StoreError {

@@ -1,7 +1,7 @@
 import HTTPClient
 
 /// An error response of S3 or STS.
-struct S3Failure {
+struct S3Failure: ServiceFailure {
     private let status: Int
     /// Empty if the response has no error document, as for HEAD.
     let code: String

@@ -1,7 +1,7 @@
 import DiskIO
 import HTTPClient
 
-/// Uploads a file in parts, each of which is retried by itself.
+/// Uploads a file in parts, several at a time, each of which is retried by itself.
 struct S3MultipartUpload {
     let client: S3Client
     let name: String
@@ -51,23 +51,25 @@ struct S3MultipartUpload {
         _ progress: (Int64) -> Void
     ) throws(StoreError) -> [String] {
         let partSize = max(minPartSize, size / S3MultipartUpload.maxPartCount + 1)
-        var tags: [String] = []
-        var offset: Int64 = 0
-        while offset < size {
-            let number = tags.count + 1
-            let count = min(partSize, size - offset)
-            if let part = stored[number], part.size == count {
-                tags.append(part.tag)
-            } else {
-                let body = try S3Body(file, at: offset, count: count)
-                let query: S3Client.Fields = [("partNumber", "\(number)"), ("uploadId", id)]
-                let response = try client.send(.put, name, query, body)
-                tags.append(response.headers["etag"] ?? "")
-            }
-            offset += count
-            progress(offset)
+        let ranges = partRanges(of: size, each: partSize)
+        var tags: [String?] = ranges.enumerated().map { index, range in
+            stored[index + 1].flatMap { $0.size == Int64(range.count) ? $0.tag : nil }
         }
-        return tags
+        let missing = ranges.indices.filter { tags[$0] == nil }
+        var waiting = missing[...]
+        try client.connection.sendAll { () throws(StoreError) -> (index: Int, body: S3Body)? in
+            guard let index = waiting.popFirst() else { return nil }
+            return (index, try S3Body(file, ranges[index]))
+        } build: { part throws(StoreError) in
+            let query: Fields = [("partNumber", "\(part.index + 1)"), ("uploadId", id)]
+            return try client.request(.put, name, query, part.body, [])
+        } finish: { part, response throws(StoreError) in
+            guard response.isSuccess else { throw client.failure(response, name) }
+            tags[part.index] = response.headers["etag"]
+            progress(ranges[part.index].upperBound)
+        }
+        if missing.last != ranges.indices.last { progress(size) }
+        return tags.map { $0 ?? "" }
     }
 
     private func complete(_ id: String, tags: [String]) throws(StoreError) {
@@ -88,7 +90,7 @@ struct S3MultipartUpload {
     /// The latest unfinished upload of this name, with its parts by number. Nil if there is none,
     /// or if listing uploads is not permitted.
     private func interruptedUpload() throws(StoreError) -> (id: String, parts: [Int: Part])? {
-        let key = client.key(name)
+        let key = client.prefix.key(name)
         let listing = try client.response(.get, nil, [("prefix", key), ("uploads", "")])
         guard listing.isSuccess, let list = XMLTree(listing.body) else { return nil }
         let uploads = list.children.filter { $0.name == "Upload" && $0["Key"] == key }
@@ -96,7 +98,7 @@ struct S3MultipartUpload {
         var parts: [Int: Part] = [:]
         var marker = 0
         while true {
-            let query: S3Client.Fields = [("part-number-marker", "\(marker)"), ("uploadId", id)]
+            let query: Fields = [("part-number-marker", "\(marker)"), ("uploadId", id)]
             let response = try client.response(.get, name, query)
             guard response.isSuccess, let page = XMLTree(response.body) else { return nil }
             for part in page.children where part.name == "Part" {

@@ -60,12 +60,12 @@ package final class S3Store: ObjectStore {
         var found: [StoredObject] = []
         var token: String?
         while true {
-            var query: S3Client.Fields = [("list-type", "2"), ("prefix", client.key(prefix))]
+            var query: Fields = [("list-type", "2"), ("prefix", client.prefix.key(prefix))]
             if let token { query.append((name: "continuation-token", value: token)) }
             var page = try listing(in: try client.send(.get, nil, query))
             if page.children.contains(where: S3Store.isArchived) {
                 // S3 reports restored copies only on request, and other services may reject it.
-                let headers: S3Client.Fields = [
+                let headers: Fields = [
                     ("x-amz-optional-object-attributes", "RestoreStatus")
                 ]
                 let response = try client.response(.get, nil, query, S3Body([]), headers)
@@ -93,7 +93,7 @@ package final class S3Store: ObjectStore {
     }
 
     private func object(from entry: XMLTree) throws(StoreError) -> StoredObject {
-        guard let key = entry["Key"], let name = client.name(ofKey: key),
+        guard let key = entry["Key"], let name = client.prefix.name(ofKey: key),
             let size = entry["Size"].flatMap({ Int64($0) }),
             let stored = entry["LastModified"].flatMap({ Timestamp($0) })
         else {
@@ -118,7 +118,7 @@ package final class S3Store: ObjectStore {
     ) throws(StoreError) {
         let size = try onDisk { () throws(DiskError) in try file.size() }
         if size <= partSize {
-            _ = try client.send(.put, name, [], try S3Body(file, at: 0, count: size))
+            _ = try client.send(.put, name, [], try S3Body(file, 0..<size))
             progress(size)
         } else {
             let upload = S3MultipartUpload(
@@ -130,22 +130,14 @@ package final class S3Store: ObjectStore {
             )
             try upload.run(progress: progress)
         }
-        // A successful response does not prove that the whole object was stored.
         let response = try client.send(.head, name, [])
-        let stored = response.headers["content-length"].flatMap { Int64($0) }
-        guard stored == size else {
-            throw StoreError(
-                .damaged,
-                "\(place)/\(name): uploaded \(size) bytes, but the backup store reports "
-                    + (stored.map { "\($0)" } ?? "no size")
-            )
-        }
+        try checkSize(of: name, uploaded: size, reported: response.headers["content-length"])
     }
 
     package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
         let body = S3Body(bytes)
-        for attempt in 1...S3Client.maxAttempts {
-            if attempt > 1 { client.backOff(after: attempt - 1) }
+        for attempt in 1...client.connection.maxAttempts {
+            if attempt > 1 { client.connection.backOff(after: attempt - 1) }
             let response = try client.response(.put, name, [], body, [("If-None-Match", "*")])
             if response.isSuccess { return .made }
             if response.status == 412 { return .refused }
@@ -172,7 +164,9 @@ package final class S3Store: ObjectStore {
 
     package func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError) {
         do throws(StoreError) {
-            try client.download(name, receive)
+            try client.connection.download(name, to: receive) { range throws(StoreError) in
+                try client.request(.get, name, [], S3Body([]), range)
+            }
         } catch {
             guard error.kind == .denied, isAbsentFromListing(name) else { throw error }
             throw StoreError(.notFound, "\(place)/\(name) does not exist")
@@ -213,7 +207,9 @@ package final class S3Store: ObjectStore {
 
     /// Returns false if the service has no batch delete, or did not delete every object.
     private func removeBatch(_ names: ArraySlice<String>) throws(StoreError) -> Bool {
-        let objects = names.map { "<Object><Key>\(escapedForXML(client.key($0)))</Key></Object>" }
+        let objects = names.map {
+            "<Object><Key>\(escapedForXML(client.prefix.key($0)))</Key></Object>"
+        }
         let body = Array("<Delete><Quiet>true</Quiet>\(objects.joined())</Delete>".utf8)
         let response = try client.response(.post, nil, [("delete", "")], S3Body(body))
         guard response.isSuccess, let result = XMLTree(response.body) else { return false }
@@ -221,10 +217,10 @@ package final class S3Store: ObjectStore {
     }
 
     package func abandonUploads(_ folder: String, before limit: Timestamp) throws(StoreError) {
-        let query: S3Client.Fields = [("prefix", client.key("\(folder)/")), ("uploads", "")]
+        let query: Fields = [("prefix", client.prefix.key("\(folder)/")), ("uploads", "")]
         let listing = try client.xml(of: try client.send(.get, nil, query))
         for upload in listing.children where upload.name == "Upload" {
-            guard let key = upload["Key"], let name = client.name(ofKey: key),
+            guard let key = upload["Key"], let name = client.prefix.name(ofKey: key),
                 let id = upload["UploadId"],
                 let began = upload["Initiated"].flatMap({ Timestamp($0) }), began < limit
             else { continue }

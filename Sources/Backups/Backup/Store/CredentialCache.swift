@@ -1,0 +1,62 @@
+import ClusterAPI
+import DiskIO
+import PlainText
+
+/// Keeps a store's credentials until shortly before they expire, or until the store rejects them.
+final class CredentialCache<Value> {
+    private static var renewalMargin: Duration { .seconds(300) }
+    private static var renewalRetryInterval: Duration { .seconds(30) }
+
+    private let now: () -> Timestamp
+    private(set) var value: Value?
+    private var expiry: Timestamp?
+    /// When to replace `value`; nil: only after `expire`.
+    private var renewalTime: Timestamp?
+
+    init(now: @escaping () -> Timestamp) { self.now = now }
+
+    func current(
+        find: () throws(StoreError) -> (value: Value, expiry: Timestamp?)
+    ) throws(StoreError) -> Value {
+        if let value {
+            guard let renewalTime, renewalTime <= now() else { return value }
+        }
+        do throws(StoreError) {
+            let found = try find()
+            (value, expiry) = (found.value, found.expiry)
+            renewalTime = expiry?.advanced(by: .zero - Self.renewalMargin)
+            return found.value
+        } catch {
+            // A failed renewal matters only once the old credentials have expired.
+            guard let value, let expiry, now() < expiry else { throw error }
+            renewalTime = min(expiry, now().advanced(by: Self.renewalRetryInterval))
+            return value
+        }
+    }
+
+    /// Makes the next call of `current` look the credentials up again. False if there are none.
+    func expire() -> Bool {
+        renewalTime = Timestamp(seconds: 0)
+        return value != nil
+    }
+}
+
+/// Trims environment variables, and treats empty ones as unset. Values from a Secret or an
+/// environment file often end with a line break.
+func ignoringBlanks(_ variable: @escaping (String) -> String?) -> (String) -> String? {
+    { name in
+        let value = trimmed(variable(name) ?? "")
+        return value.isEmpty ? nil : value
+    }
+}
+
+extension Disk {
+    /// The text of a file with keys or a token, without surrounding whitespace.
+    func credentials(at path: String, remedy: String) throws(StoreError) -> String {
+        do throws(DiskError) {
+            return trimmed(decodedText(try read(path, maxSize: 1 << 20)))
+        } catch {
+            throw StoreError(.misconfigured, error.description, remedy: remedy)
+        }
+    }
+}

@@ -1,0 +1,201 @@
+import HTTPClient
+
+/// An error response of a storage service.
+protocol ServiceFailure {
+    init(_ response: HTTPResponse)
+
+    /// The same request may succeed later.
+    var isTransient: Bool { get }
+    var mayNeedNewCredentials: Bool { get }
+
+    /// - Parameter name: The requested object; nil for a request to the bucket or container.
+    func error(in place: String, object name: String?) -> StoreError
+}
+
+/// Sends the requests of one store, and retries them after transient failures.
+final class StoreConnection<Failure: ServiceFailure> {
+    private static var maxParallelRequests: Int { 4 }
+
+    let maxAttempts = 6
+    let place: String
+    private let connection: HTTPConnection
+    private let pool: HTTPPool
+    private let untrustedRemedy: String
+    private let expireCredentials: () -> Bool
+    private let pause: (Duration) -> Void
+
+    /// - Parameters:
+    ///   - untrustedRemedy: What to do if the server's certificate is not trusted.
+    ///   - expireCredentials: Returns false if looking them up again cannot give other ones.
+    ///   - pause: Blocks for the given time before a retry.
+    init(
+        place: String,
+        caFile: String?,
+        untrustedRemedy: String,
+        expireCredentials: @escaping () -> Bool,
+        pause: @escaping (Duration) -> Void
+    ) {
+        self.place = place
+        self.untrustedRemedy = untrustedRemedy
+        self.expireCredentials = expireCredentials
+        self.pause = pause
+        var settings = HTTPConnection.Configuration()
+        settings.trustedCertificates = caFile
+        connection = HTTPConnection(settings)
+        pool = HTTPPool(settings, maxIdle: Self.maxParallelRequests)
+    }
+
+    func failure(_ response: HTTPResponse, _ name: String?) -> StoreError {
+        Failure(response).error(in: place, object: name)
+    }
+
+    // MARK: - Sending
+
+    /// Sends a request, retries transient failures, and returns the last response.
+    ///
+    /// - Parameters:
+    ///   - started: The first attempt, if it is already in progress.
+    ///   - build: Called for each attempt, because signatures and credentials expire.
+    func response(
+        after started: PendingResponse? = nil,
+        to build: () throws(StoreError) -> HTTPRequest
+    ) throws(StoreError) -> HTTPResponse {
+        var attempt = 0
+        while true {
+            attempt += 1
+            let isLast = attempt >= maxAttempts
+            do throws(StoreError) {
+                let pending = attempt == 1 ? started : nil
+                let request = if let pending { pending.request } else { try build() }
+                let response = try perform(request, pending)
+                // Completing an S3 upload can fail after the status 200 has been sent.
+                if response.isSuccess, request.method != .post { return response }
+                let failure = Failure(response)
+                if attempt == 1, failure.mayNeedNewCredentials, expireCredentials() { continue }
+                guard failure.isTransient, !isLast else { return response }
+                backOff(after: attempt, response)
+            } catch {
+                guard error.kind == .unavailable, !isLast else { throw error }
+                backOff(after: attempt)
+            }
+        }
+    }
+
+    /// Sends a request for each item, a few at a time. Only first attempts use other threads: the
+    /// closures and all retries run on the caller's, so a throttled store also gets fewer requests.
+    ///
+    /// - Parameters:
+    ///   - next: Returns the next item, or nil at the end.
+    ///   - finish: Receives the last response for each item, in the order of the items.
+    func sendAll<Item>(
+        next: () throws(StoreError) -> Item?,
+        build: (Item) throws(StoreError) -> HTTPRequest,
+        finish: (Item, HTTPResponse) throws(StoreError) -> Void
+    ) throws(StoreError) {
+        var running: [(item: Item, started: PendingResponse?)] = []
+        defer { for request in running { request.started?.cancel() } }
+        while true {
+            while running.count < Self.maxParallelRequests, let item = try next() {
+                // If building fails, `response` tries again and reports the error.
+                guard let request = try? build(item) else {
+                    running.append((item, nil))
+                    break
+                }
+                running.append((item, pool.start(request)))
+            }
+            guard !running.isEmpty else { return }
+            let (item, started) = running.removeFirst()
+            let last = try response(after: started) { () throws(StoreError) in try build(item) }
+            try finish(item, last)
+        }
+    }
+
+    /// Waits as long as the response asks, within limits, or else twice as long each time.
+    func backOff(after attempt: Int, _ response: HTTPResponse? = nil) {
+        if let seconds = response?.headers["retry-after"].flatMap({ Int($0) }) {
+            pause(.seconds(min(max(seconds, 1), 30)))
+        } else {
+            pause(.milliseconds(250 << attempt))
+        }
+    }
+
+    private func perform(
+        _ request: HTTPRequest,
+        _ pending: PendingResponse?
+    ) throws(StoreError) -> HTTPResponse {
+        do throws(HTTPError) {
+            if let pending { return try pending.wait() }
+            return try connection.send(request)
+        } catch {
+            throw storeError(error)
+        }
+    }
+
+    private func storeError(_ error: HTTPError) -> StoreError {
+        switch error.kind {
+        case .unreachable, .timeout: StoreError(.unavailable, error.description)
+        case .stopped, .canceled, .tooLarge, .other: StoreError(.other, error.description)
+        case .untrusted: StoreError(.misconfigured, error.description, remedy: untrustedRemedy)
+        }
+    }
+
+    // MARK: - Downloading
+
+    /// Streams an object until `receive` returns false, and resumes if the connection breaks.
+    ///
+    /// - Parameter build: Returns the object's GET request with the given additional headers.
+    func download(
+        _ name: String,
+        to receive: ([UInt8]) -> Bool,
+        build: (Fields) throws(StoreError) -> HTTPRequest
+    ) throws(StoreError) {
+        var position: Int64 = 0
+        var attempt = 0
+        while true {
+            attempt += 1
+            let start = position
+            let problem: StoreError
+            var refusal: HTTPResponse?
+            do throws(StoreError) {
+                let request = try build(start > 0 ? [("Range", "bytes=\(start)-")] : [])
+                refusal = try downloadOnce(request, from: &position, receive)
+                guard let refusal else { return }
+                let failure = Failure(refusal)
+                if attempt == 1, failure.mayNeedNewCredentials, expireCredentials() { continue }
+                problem = failure.error(in: place, object: name)
+            } catch {
+                problem = error
+            }
+            if position > start { attempt = 1 }
+            guard problem.kind == .unavailable, attempt < maxAttempts else { throw problem }
+            backOff(after: attempt, refusal)
+        }
+    }
+
+    /// Returns the error response, or nil if the download is complete or `receive` stopped it.
+    private func downloadOnce(
+        _ request: HTTPRequest,
+        from position: inout Int64,
+        _ receive: ([UInt8]) -> Bool
+    ) throws(StoreError) -> HTTPResponse? {
+        let start = position
+        // The bytes to skip if the server ignores the range. Nil until the first piece arrives.
+        var surplus: Int64?
+        do throws(HTTPError) {
+            let response = try connection.send(request) { piece, status in
+                let left = surplus ?? (status == 206 ? 0 : start)
+                let skipped = min(left, Int64(piece.count))
+                surplus = left - skipped
+                let rest = skipped > 0 ? Array(piece.dropFirst(Int(skipped))) : piece
+                position += Int64(rest.count)
+                return rest.isEmpty || receive(rest)
+            }
+            // 416 on a resumed download: every byte had arrived before the connection broke.
+            if response.isSuccess || (response.status == 416 && start > 0) { return nil }
+            return response
+        } catch {
+            if error.kind == .stopped { return nil }
+            throw storeError(error)
+        }
+    }
+}
