@@ -74,7 +74,7 @@ extension EndToEndTests {
 
 extension RunningCluster {
     fileprivate func field(_ path: String...) throws -> Any? {
-        try path.reduce(try status() as Any?) { ($0 as? [String: Any])?[$1] }
+        path.reduce(try status() as Any?) { ($0 as? [String: Any])?[$1] }
     }
 
     fileprivate func putAndAwaitLog(_ name: String) async throws {

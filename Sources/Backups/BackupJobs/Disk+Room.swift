@@ -1,5 +1,5 @@
 import ClusterAPI
-import DiskIO
+package import DiskIO
 import Planning
 
 extension Disk {
@@ -8,7 +8,7 @@ extension Disk {
     /// - Parameters:
     ///   - size: Bytes that are still to be written.
     ///   - action: As an error tells it: `stage a backup in`.
-    func checkRoom(for size: Int64, to action: String, _ folder: String) throws(DiskError) {
+    package func checkRoom(for size: Int64, to action: String, _ folder: String) throws(DiskError) {
         let needed = size + DiskSpace.reserve.bytes
         let free = try freeSpace(folder)
         guard free < needed else { return }

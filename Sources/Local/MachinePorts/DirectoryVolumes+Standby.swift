@@ -1,3 +1,4 @@
+import BackupJobs
 import ClusterAPI
 package import Controller
 import DiskIO

@@ -65,7 +65,7 @@ package struct StandbyJob: Sendable {
         prepared.generation = record.accepted.metadata.generation
         try removeFiles()
         let series = try BackupSeries(of: standby.source(in: record.namespace), spec)
-        let course = try lookUp(in: series) ?? survey(series)
+        let course = if let known = try lookUp(in: series) { known } else { try survey(series) }
         prepared.standby?.warning = course.warning
         let name = "restore/snapshot-\(order.asked.milliseconds)"
         let path = "\(cluster.path)/\(name)"
