@@ -46,6 +46,7 @@ struct AccessToken {
         decoder.keyDecodingStrategy = .convertFromSnakeCase
         let body = Data(response.body)
         guard response.isSuccess else {
+            // Google's impersonation and metadata services do not send OAuth's error document.
             let failure = GCSFailure(response)
             var reason = failure.summary
             if let refusal = try? decoder.decode(Refusal.self, from: body) {
