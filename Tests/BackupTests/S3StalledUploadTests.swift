@@ -1,12 +1,16 @@
 import Backup
 import ClusterAPI
+import Dispatch
 import Storage
 import StorageDoubles
 import Synchronization
 import Testing
 
 @Suite struct S3StalledUploadTests {
-    private static func store(_ endpoint: String) -> S3Store {
+    private static func store(
+        _ endpoint: String,
+        pause: @escaping (Duration) -> Void = { _ in }
+    ) -> S3Store {
         let credentials = S3Credentials(
             file: nil,
             variable: { name in ["AWS_ACCESS_KEY_ID": "k", "AWS_SECRET_ACCESS_KEY": "s"][name] },
@@ -17,7 +21,7 @@ import Testing
             region: "us-east-1",
             endpoint: endpoint
         )
-        return S3Store(configuration, credentials, pause: { _ in }, partSize: 2)
+        return S3Store(configuration, credentials, pause: pause, partSize: 2)
     }
 
     /// Accepts the first part of an upload and times out on the second.
@@ -47,5 +51,54 @@ import Testing
         let requests = methods.withLock { $0 }
         #expect(requests.contains("PUT"))
         #expect(!requests.contains("DELETE"))
+    }
+
+    private static func partNumber(of request: ScriptedServer.Request) -> Int? {
+        request.uri.firstMatch(of: /partNumber=(\d+)/).flatMap { Int($0.1) }
+    }
+
+    @Test func `three more parts are sent while the first is delayed, and no others`() async throws
+    {
+        let parts = Mutex<[Int]>([])
+        let arrivals = DispatchSemaphore(value: 0)
+        let completion = Mutex("")
+        let server = try await ScriptedServer { request in
+            if request.method == "HEAD" { return .init(headers: [("Content-Length", "12")]) }
+            guard let number = Self.partNumber(of: request) else {
+                completion.withLock { $0 = String(decoding: request.body, as: UTF8.self) }
+                return Self.response(to: request)
+            }
+            let isRetry = parts.withLock { parts in
+                defer { parts.append(number) }
+                return parts.contains(number)
+            }
+            arrivals.signal()
+            let status = number == 1 && !isRetry ? 503 : 200
+            return .init(status: status, headers: [("ETag", "tag\(number)")])
+        }
+        defer { Task { await server.close() } }
+        var sentEarly: [Int] = []
+        let store = Self.store(server.address) { _ in
+            for _ in 0..<4 { _ = arrivals.wait(timeout: .now() + 30) }
+            sentEarly = parts.withLock { $0.sorted() }
+        }
+        try store.upload([UInt8](repeating: 1, count: 12), as: "a")
+        #expect(sentEarly == [1, 2, 3, 4])
+        let tags = completion.withLock { $0 }.matches(of: /tag(\d)/).map { String($0.1) }
+        #expect(tags == ["1", "2", "3", "4", "5", "6"])
+    }
+
+    @Test func `a refused part cancels the others and aborts the upload`() async throws {
+        let methods = Mutex<[String]>([])
+        let server = try await ScriptedServer { request in
+            methods.withLock { $0.append(request.method) }
+            guard let number = Self.partNumber(of: request) else {
+                return Self.response(to: request)
+            }
+            return .init(status: 403, isSilent: number > 1)
+        }
+        defer { Task { await server.close() } }
+        expectFailure(.denied, "403") { try Self.store(server.address).upload([1, 2, 3], as: "a") }
+        #expect(methods.withLock { $0 }.contains("DELETE"))
     }
 }

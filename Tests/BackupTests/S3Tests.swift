@@ -48,16 +48,6 @@ import Testing
 
     // MARK: - With those that work
 
-    /// Bytes that differ between parts, built in blocks because tests are not optimized.
-    private static func pattern(count: Int) -> [UInt8] {
-        var bytes: [UInt8] = []
-        for block in 0...(count / 4099) {
-            bytes += [UInt8](repeating: UInt8(block % 251), count: 4099)
-        }
-        bytes.removeLast(bytes.count - count)
-        return bytes
-    }
-
     @Test(arguments: S3Server.Software.allCases)
     func `a file of several parts comes back as it was`(software: S3Server.Software) async throws {
         let prefix = "clusters/of mine+more"
@@ -70,7 +60,7 @@ import Testing
             )
             let sizes = [0, 1, 5 << 20, 11_000_000]
             for size in sizes {
-                let bytes = Self.pattern(count: size)
+                let bytes = pattern(count: size)
                 var told: [Int64] = []
                 try store.store(try disk.file("/f", bytes), as: "a/b/\(size)") { told.append($0) }
                 #expect(told.last == Int64(size))
@@ -267,6 +257,16 @@ import Testing
             let second = try begin(at: "there")
             #expect(second.epoch == 2 && !second.isEnforced)
             #expect(try !series.admits(first))
+        }
+    }
+
+    @Test func `the fence is not enforced on a store that ignores If-None-Match`() async throws {
+        try await Self.withServer { _ in
+            .init()
+        } _: { address in
+            let series = BackupSeries(of: orders, in: Self.store(address))
+            let fence = try Fence.pass(nil, lineage: "u1-1", place: "here", .init(), series)
+            #expect(fence.epoch == 1 && !fence.isEnforced)
         }
     }
 
