@@ -22,6 +22,10 @@ import Testing
         try await Self.withStore(kind) { store, partSize in
             try Self.checkUploads(store, partSize: partSize)
             try Self.checkListing(store)
+            for name in ["p/delta-12-a", "p/delta-120-a", "p/full-1"] {
+                _ = try store.create(name, [1])
+            }
+            #expect(try store.list("p", startingWith: "delta-12-").map(\.name) == ["p/delta-12-a"])
             try Self.checkCreation(store)
             try Self.checkRemoval(store)
         }

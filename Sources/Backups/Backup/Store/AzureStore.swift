@@ -56,11 +56,19 @@ package final class AzureStore: ObjectStore {
     // MARK: - Listing and reading
 
     package func list(_ folder: String) throws(StoreError) -> [StoredObject] {
+        try list(folder, startingWith: "")
+    }
+
+    package func list(
+        _ folder: String,
+        startingWith start: String
+    ) throws(StoreError) -> [StoredObject] {
         var found: [StoredObject] = []
         var marker = ""
         while true {
             var query: Fields = [
-                ("comp", "list"), ("prefix", prefix.key("\(folder)/")), ("restype", "container"),
+                ("comp", "list"), ("prefix", prefix.key("\(folder)/\(start)")),
+                ("restype", "container"),
             ]
             if !marker.isEmpty { query.append((name: "marker", value: marker)) }
             // A proxy's web page must not pass for an empty container.

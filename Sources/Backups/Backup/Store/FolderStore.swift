@@ -36,13 +36,23 @@ package struct FolderStore: ObjectStore {
     }
 
     package func list(_ folder: String) throws(StoreError) -> [StoredObject] {
-        try onDisk { () throws(DiskError) in try objects(in: folder) }
+        try list(folder, startingWith: "")
     }
 
-    private func objects(in folder: String) throws(DiskError) -> [StoredObject] {
+    package func list(
+        _ folder: String,
+        startingWith start: String
+    ) throws(StoreError) -> [StoredObject] {
+        try onDisk { () throws(DiskError) in try objects(in: folder, startingWith: start) }
+    }
+
+    private func objects(in folder: String, startingWith start: String = "") throws(DiskError)
+        -> [StoredObject]
+    {
         guard try disk.status(path(folder)) != nil else { return [] }
         var found: [StoredObject] = []
-        for entry in try disk.list(path(folder)) where !entry.hasSuffix(FolderStore.partial) {
+        for entry in try disk.list(path(folder))
+        where entry.hasPrefix(start) && !entry.hasSuffix(FolderStore.partial) {
             let name = "\(folder)/\(entry)"
             // Somebody may have removed it since.
             guard let status = try disk.status(path(name)) else { continue }

@@ -66,12 +66,19 @@ package final class GCSStore: ObjectStore {
     // MARK: - Listing and reading
 
     package func list(_ folder: String) throws(StoreError) -> [StoredObject] {
+        try list(folder, startingWith: "")
+    }
+
+    package func list(
+        _ folder: String,
+        startingWith start: String
+    ) throws(StoreError) -> [StoredObject] {
         var found: [StoredObject] = []
         var token: String?
         while true {
             var query: Fields = [
                 ("fields", "kind,nextPageToken,items(name,size,timeCreated)"),
-                ("prefix", prefix.key("\(folder)/")),
+                ("prefix", prefix.key("\(folder)/\(start)")),
             ]
             if let token { query.append((name: "pageToken", value: token)) }
             let response = try connection.response { () throws(StoreError) in

@@ -53,7 +53,14 @@ package final class S3Store: ObjectStore {
     // MARK: - Listing
 
     package func list(_ folder: String) throws(StoreError) -> [StoredObject] {
-        try list(startingWith: "\(folder)/")
+        try list(folder, startingWith: "")
+    }
+
+    package func list(
+        _ folder: String,
+        startingWith start: String
+    ) throws(StoreError) -> [StoredObject] {
+        try list(startingWith: "\(folder)/\(start)")
     }
 
     private func list(startingWith prefix: String) throws(StoreError) -> [StoredObject] {
