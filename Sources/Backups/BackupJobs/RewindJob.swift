@@ -1,15 +1,19 @@
 import ClusterAPI
 package import Controller
 import DiskIO
+import EtcdAdmin
 package import Machine
+import NIOPosix
 package import Planning
 import StateFiles
 import SystemClock
 
 /// Puts the keys of one declared user back, and records the result for the operator.
 package struct RewindJob {
-    /// The delta log may not have reached a time that is this recent.
+    /// The delta log may lag by this much beyond its flush interval.
     private static let recent = Duration.seconds(120)
+    /// How far the clock of the user's machine may be ahead.
+    private static let skew = Duration.seconds(5)
 
     private let cluster: ClusterDirectory
     private let order: RewindOrder
@@ -30,11 +34,18 @@ package struct RewindJob {
             guard earlier.phase == .pending else { return }
             status.safetyBackup = earlier.safetyBackup
         }
+        guard let record = try cluster.record() else {
+            throw OperatorError(.state, "\(cluster.name) has no record")
+        }
+        // Before the store is listed, because uploads continue meanwhile.
+        let uploaded = cluster.lastUpload(to: record.accepted.spec.backup)?.revision
         do throws(OperatorError) {
-            try await rewind(&status)
+            try await rewind(record, &status)
         } catch {
-            let isRecent = order.restore.time.map { wallNow().since($0) < Self.recent } ?? false
-            let isFinal = [.notFound, .refused, .usage].contains(error.code) && !isRecent
+            var isFinal = [.notFound, .refused, .usage].contains(error.code)
+            if error.code == .notFound, await isAheadOfLog(record, uploaded: uploaded) {
+                isFinal = false
+            }
             // After the backup, some keys may be rewound already.
             if isFinal, status.safetyBackup == nil { status.phase = .failed }
             try note(error.description, &status)
@@ -42,10 +53,27 @@ package struct RewindJob {
         }
     }
 
-    private func rewind(_ status: inout RewindStatus) async throws(OperatorError) {
-        guard let record = try cluster.record() else {
-            throw OperatorError(.state, "\(cluster.name) has no record")
+    /// Whether the point has passed, and the delta log may yet save it. A point in the future must
+    /// fail: waiting for it would undo some writes long after the request.
+    private func isAheadOfLog(_ record: ClusterRecord, uploaded: Int64?) async -> Bool {
+        let log = record.accepted.spec.backup.continuous
+        guard log.isEnabled else { return false }
+        if let time = order.restore.time {
+            let age = wallNow().since(time)
+            return age + Self.skew > .zero && age < Self.recent + log.flushInterval
         }
+        guard let revision = order.restore.revision, revision > uploaded ?? 0 else { return false }
+        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        let looks = await members.look(at: record.voters.map(\.clientURL))
+        await members.close()
+        // If no member responds, the next attempt decides.
+        return looks.compactMap(\.probe.revision).max().map { revision <= $0 } ?? true
+    }
+
+    private func rewind(
+        _ record: ClusterRecord,
+        _ status: inout RewindStatus
+    ) async throws(OperatorError) {
         var moment = PastSnapshot.Moment(backup: order.restore.backup ?? "latest")
         (moment.wanted.time, moment.wanted.revision) = (order.restore.time, order.restore.revision)
         // Only keys are put back.
