@@ -19,9 +19,9 @@ extension EndToEndTests {
                 let (shop, mail) = (Tenant("shop", cluster), Tenant("mail", cluster))
                 try await cluster.asRoot("user", "add", "undeclared:secret")
                 try await shop.declare()
-                try await mail.declare()
+                try await mail.declare(try mail.passwordField("supplied"))
                 #expect(try await shop.succeeds("put", "/shop/a", "old"))
-                #expect(try await mail.succeeds("put", "/mail/a", "old", mail.login()))
+                #expect(try await mail.succeeds("put", "/mail/a", "old", "--user=mail:supplied"))
                 #expect(try await !shop.succeeds("get", "/mail/a"))
 
                 let created = try await cluster.succeed("backup", "create", "quickstart", "-o=name")
@@ -35,6 +35,17 @@ extension EndToEndTests {
                 let values = try await cluster.asRoot("get", "/", "--prefix")
                 #expect(values == "/mail/a\nnew\n/shop/a\nold\n")
                 #expect(try await !shop.succeeds("get", "/mail/a"))
+
+                // Other permissions make the operator count at once.
+                try await mail.declare("softLimit: 1Ki", prefix: "/mail/a")
+                let owner = #"{namespace="default",cluster="quickstart",user="mail"}"#
+                try await eventually("the keys of mail are counted") {
+                    let metrics = try await cluster.succeed("metrics")
+                    return metrics.contains("etcd_operator_user_bytes\(owner) 10\n")
+                        && metrics.contains("etcd_operator_user_soft_limit_bytes\(owner) 1024\n")
+                }
+                let yaml = try await cluster.succeed("get", "eu", "mail", "-o=yaml")
+                #expect(yaml.contains("  usage:\n") && yaml.contains("    keys: 1\n"), "\(yaml)")
 
                 let outdated = try shop.login()
                 try await shop.declare("rotatePassword: again", prefix: "/store/")
@@ -134,6 +145,14 @@ private struct Tenant {
             "--output-dir",
             files
         )
+    }
+
+    /// Writes a password file, and returns the field that names it.
+    func passwordField(_ password: String) throws -> String {
+        let path = "\(files).password"
+        try Data("\(password)\n".utf8).write(to: URL(fileURLWithPath: path))
+        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
+        return "password: {file: \(path)}"
     }
 
     /// etcdctl's option for the password.
