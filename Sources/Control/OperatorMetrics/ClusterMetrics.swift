@@ -149,6 +149,19 @@ package enum ClusterMetrics {
             let saved = [backup?.time, backup?.log?.time].compactMap(\.self).max()
             return one(saved.map { max(0, seen.now.seconds - $0.seconds) })
         },
+        Metric(
+            "backup_secondary_healthy",
+            "1 if the secondary backup store is neither failing nor behind."
+        ) { seen in
+            guard let secondary = seen.status.backup?.secondary else { return [] }
+            return one(secondary.message == nil && secondary.behindSince == nil ? 1 : 0)
+        },
+        Metric(
+            "backup_secondary_last_success_timestamp_seconds",
+            "Start time of the latest full backup in the secondary backup store."
+        ) {
+            one($0.status.backup?.secondary?.time?.seconds)
+        },
         Metric("recoverable_from_revision", "Oldest revision that can be restored.") {
             one($0.status.backup?.recoverable?.from.revision)
         },

@@ -14,7 +14,7 @@ final class BackupScheduler {
 
     private struct Fetch {
         let restore: ClusterSpec.Restore
-        let store: ClusterSpec.Backup.Store
+        let stores: [ClusterSpec.Backup.Store]
         var isCanceled = false
     }
 
@@ -54,7 +54,7 @@ final class BackupScheduler {
             running.insert(job.kind)
             if case .writeDeltaLog = job { deltaLogStarted = now }
             if case .fetch(let restore) = job {
-                fetch = Fetch(restore: restore, store: seen.spec.backup.store)
+                fetch = Fetch(restore: restore, stores: stores(seen))
             }
             admitted.append(job)
         }
@@ -65,10 +65,14 @@ final class BackupScheduler {
     /// may be large, or never finish. True once.
     func cancelsFetch(_ seen: Observation) -> Bool {
         guard let fetch, !fetch.isCanceled, let wanted = restoreWithSnapshot(seen),
-            wanted != fetch.restore || seen.spec.backup.store != fetch.store
+            wanted != fetch.restore || stores(seen) != fetch.stores
         else { return false }
         self.fetch?.isCanceled = true
         return true
+    }
+
+    private func stores(_ seen: Observation) -> [ClusterSpec.Backup.Store] {
+        [seen.spec.backup.store, seen.spec.backup.secondary.store]
     }
 
     func complete(

@@ -33,6 +33,9 @@ package struct BackupObservation: Hashable, Sendable, Codable {
 
     /// Where they are, for people.
     package var store: String
+    /// With a secondary store, both stores, the primary first. The other fields describe what can
+    /// be restored from either.
+    package var stores: [StoreObservation]?
     package var count = 0
     /// The newest that the store had whole.
     package var last: Summary?

@@ -32,6 +32,18 @@ package struct LogObservation: Hashable, Sendable, Codable {
     package var gap: String?
     /// When that was found.
     package var gapTime: Timestamp?
+    /// With two stores, the state of each, the primary first. The other fields then count a segment
+    /// as stored once either store has it.
+    package var uploads: [Upload]?
+
+    /// How uploads to one of two stores are going.
+    package struct Upload: Hashable, Sendable, Codable {
+        package var failure: String?
+        /// When the store last began to fail, or recovered.
+        package var changed: Timestamp?
+
+        package init() {}
+    }
 
     /// A linearizable read. Whoever has this revision has all that was committed before this term
     /// of Raft's began.

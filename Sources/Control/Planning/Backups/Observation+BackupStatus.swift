@@ -43,7 +43,9 @@ extension Observation {
         status.next = backups.next
         status.underWay = backups.underWay ?? backups.drilling
         status.message = backups.failure ?? backups.problems.first ?? backups.zoneProblem
-        status.message = backupsBlocker ?? status.message ?? backups.warnings.first
+        let primary = backups.failure(ofStore: 0).map { "the primary store is failing: \($0)" }
+        status.message = backupsBlocker ?? status.message ?? primary ?? backups.warnings.first
+        status.secondary = backups.secondaryStatus
         if spec.backup.continuous.isEnabled, let log = backups.log {
             let gap = log.gap(at: now.wall) ?? backups.closedGap
             status.log = BackupStatus.Log(
@@ -100,13 +102,20 @@ extension Observation {
         let isLate = isOverdue || objectives.rpo > .zero && age > objectives.rpo
         let what = "the latest backup is \(last.name), at revision \(last.revision)"
         if isLate { return (.false, .backupOverdue, what + trouble) }
+        if let problem = backups.storeProblem(before: now.wall.advanced(by: .zero - mostAge)) {
+            return (.false, problem.reason, problem.message)
+        }
         if objectives.rto > .zero, let (what, took, _) = lastRestore, took > objectives.rto {
             let what = "\(what) took \(took.approximateText)"
             return (.false, .restoreSlow, "\(what), which exceeds spec.backup.objectives.rto")
         }
-        let guarding =
-            backups.isUnguarded
-            ? "; this backup store cannot prevent concurrent writes by a second operator" : ""
+        var unguarded = (backups.stores ?? []).filter(\.isUnguarded).map {
+            "backup store \($0.place)"
+        }
+        if backups.isUnguarded { unguarded.append("this backup store") }
+        let guarding: String =
+            unguarded.map { "; \($0) cannot prevent concurrent writes by a second operator" }
+            .joined()
         let zone = backups.zoneProblem.map { "; \($0)" } ?? ""
         let notes = zone + backups.warnings.map { "; \($0)" }.joined()
         return (.true, .backupTaken, what + trouble + guarding + notes)

@@ -100,6 +100,7 @@ extension ClusterView {
         guard let last = [backups.looked, backups.tried].compactMap(\.self).max() else {
             return true
         }
+        if backups.isCatchUpDue(lastCheck: last, at: seen.now.wall) { return true }
         let age = seen.now.wall.since(last)
         // One lost segment makes all later ones useless until the next full backup.
         if spec.backup.continuous.isEnabled, record.desired == .up { return age >= .seconds(900) }

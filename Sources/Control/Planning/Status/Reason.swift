@@ -167,6 +167,8 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case startWithdrawn = "StartWithdrawn"
     case statusNotSaved = "StatusNotSaved"
     case stepFailed = "StepFailed"
+    case storeBehind = "StoreBehind"
+    case storeFailing = "StoreFailing"
     case survivorAbandoned = "SurvivorAbandoned"
     case survivorChosen = "SurvivorChosen"
     case trashPurged = "TrashPurged"
