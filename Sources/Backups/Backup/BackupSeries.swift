@@ -14,15 +14,28 @@ import FoundationEssentials
 ///         epoch-<number>                  who may write
 ///
 /// Everything that is known of backups can be read from there (safety rule 29).
+///
+/// With a secondary store, `contents` and the methods that fetch or verify use both stores. The
+/// methods that write use only `store`, so writers call them on each of `copies`.
 package struct BackupSeries {
     package let store: any ObjectStore
+    package let secondary: (any ObjectStore)?
     package let cluster: ClusterName
     /// There is a key: what has no seal and should have one is not trusted.
     package var hasKey = false
+    /// Set by a restore that could list only one of two stores: `Contents.Outage.caveat`.
+    package var caveat: String?
+    let preferred = PreferredStore()
 
-    private static let manifestLimit = 1 << 20
+    static let manifestLimit = 1 << 20
+    static let lostManifest = "its manifest is missing from the backup store"
 
-    package init(of cluster: ClusterName, in store: any ObjectStore) {
+    package init(
+        of cluster: ClusterName,
+        in store: any ObjectStore,
+        secondary: (any ObjectStore)? = nil
+    ) {
+        self.secondary = secondary
         self.cluster = cluster
         self.store = store
     }
@@ -48,6 +61,13 @@ package struct BackupSeries {
         package var deltas: [DeltaObject] = []
         /// Segments that were found damaged or are archived. A restore cannot use them.
         package var damagedDeltas: [DeltaObject] = []
+        /// The `path` of each archived segment.
+        package var archivedDeltas: Set<String> = []
+        /// Why segments cannot be read, by their location (`SegmentCheck`).
+        package var unreadableDeltas: [String: String] = [:]
+        /// With two stores, the listing of each, the primary first.
+        package var listings: [StoreListing] = []
+        package var outage: Outage?
         /// The highest epoch of each lineage, or that of its newest backup if all markers expired.
         package var epochs: [String: Int] = [:]
         /// The lineages that have any object in the store.
@@ -79,7 +99,7 @@ package struct BackupSeries {
         }
 
         /// Passes over what has no seal and came after what has one.
-        fileprivate mutating func distrustUnsealed() {
+        mutating func distrustUnsealed() {
             var first: [String: Backup] = [:]
             for backup in backups where backup.keyID != nil {
                 first[backup.uid] = first[backup.uid] ?? backup
@@ -116,8 +136,16 @@ package struct BackupSeries {
     package func contents(
         known: [Backup] = [],
         of uid: String? = nil,
-        without others: [String] = []
+        without others: [String] = [],
+        checking segments: SegmentCheck = SegmentCheck(reads: false)
     ) throws(StoreError) -> Contents {
+        if secondary != nil {
+            // A manifest that was read from one store proves nothing about the other's copy.
+            let expected = known.filter { uid == nil || $0.uid == uid }
+            return try listBoth(known: expected) { copy throws(StoreError) in
+                try copy.contents(of: uid, without: others, checking: segments)
+            }
+        }
         var contents = Contents()
         let all = try store.list(folder)
         let start = uid.map { "\(folder)/\($0)-" } ?? folder
@@ -145,7 +173,10 @@ package struct BackupSeries {
                 contents.epochs[lineage] = max(epoch, contents.epochs[lineage] ?? 0)
             } else if let part = DeltaObject(name: object.name, size: object.size) {
                 contents.deltas.append(part)
-                if object.isArchived { marked.insert(part.fileName) }
+                if object.isArchived {
+                    marked.insert(part.fileName)
+                    contents.archivedDeltas.insert(part.path)
+                }
             } else if last.hasSuffix(".json") {
                 let name = String(last.dropLast(5))
                 if objectNames(of: name, lineage).contains(where: { archived.contains($0) }) {
@@ -185,7 +216,7 @@ package struct BackupSeries {
             sizes[backup.manifestName] == nil && (uid == nil || backup.uid == uid)
         }
         for backup in contents.lost {
-            contents.problems[backup.name] = "its manifest is missing from the backup store"
+            contents.problems[backup.name] = BackupSeries.lostManifest
         }
         // A manifest that cannot be read is one all the same: somebody may mend it. What has lost
         // its own is worth more than an upload that was cut off.
@@ -200,6 +231,7 @@ package struct BackupSeries {
             contents.epochs[backup.lineage] = contents.epochs[backup.lineage] ?? backup.epoch
         }
         if hasKey { contents.distrustUnsealed() }
+        try segments.apply(to: &contents, of: self)
         return contents
     }
 
@@ -250,14 +282,18 @@ package struct BackupSeries {
         guard let manifest = try? encoder.encode(backup) else {
             fatalError("cannot encode the manifest of \(backup.name)")
         }
+        try add(manifest: Array(manifest), of: backup)
+    }
+
+    func add(manifest: [UInt8], of backup: Backup) throws(StoreError) {
         let limit = BackupSeries.manifestLimit
-        guard let found = try put(Array(manifest), as: backup.manifestName, atMost: limit) else {
+        guard let found = try put(manifest, as: backup.manifestName, atMost: limit) else {
             return
         }
         // A share went away, or the power, and has left half of it under the name.
         let isHalf = (try? JSONDecoder().decode(Backup.self, from: Data(found))) == nil
         if isHalf { try store.remove(backup.manifestName) }
-        guard isHalf, try put(Array(manifest), as: backup.manifestName, atMost: limit) == nil else {
+        guard isHalf, try put(manifest, as: backup.manifestName, atMost: limit) == nil else {
             throw StoreError(.other, "\(store.place)/\(backup.manifestName) already exists")
         }
     }
@@ -305,6 +341,9 @@ package struct BackupSeries {
         _ ring: KeyRing,
         progress: (Int64) -> Void = { _ in }
     ) throws(StoreError) {
+        if secondary != nil {
+            return try verifyBoth(backup, in: contents, ring, progress: progress)
+        }
         do throws(StoreError) {
             try check(backup, ring, progress: progress)
         } catch {
@@ -328,6 +367,7 @@ package struct BackupSeries {
         to target: (any DiskFile)?,
         progress: (Int64) -> Void = { _ in }
     ) throws(StoreError) {
+        if secondary != nil { return try fetchFromEither(backup, ring, to: target, progress) }
         var decoder = ObjectFile.Decoder(
             (backup.snapshot, backup.object),
             isSealed: backup.keyID != nil,

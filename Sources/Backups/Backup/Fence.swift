@@ -12,7 +12,7 @@ package struct Fence: Hashable, Sendable, Codable {
     /// The machine and the folder that the writer works in, to know a copy.
     package private(set) var place: String
     /// The store gives the same epoch to two: then only a look at it tells of another.
-    package private(set) var isEnforced: Bool
+    package fileprivate(set) var isEnforced: Bool
 
     /// Goes on writing, or begins to.
     ///
@@ -47,14 +47,7 @@ package struct Fence: Hashable, Sendable, Codable {
                             + "\(series.cluster.argument) --take-over`"
                     )
                 }
-                throw StoreError(
-                    .denied,
-                    "another operator has taken over the backups of \(series.cluster) "
-                        + "(epoch \(highest); this operator has \(known.epoch))",
-                    remedy: "stop the other operator, or if it is gone, run "
-                        + "`etcd-operator backup create "
-                        + "\(series.cluster.argument) --take-over`"
-                )
+                throw series.takenOver(from: known, in: contents)
             }
         }
         func take(_ epoch: Int) throws(StoreError) -> Creation {
@@ -73,6 +66,21 @@ package struct Fence: Hashable, Sendable, Codable {
         // Some stores ignore that they were asked to refuse.
         let isEnforced = creation == .made ? try take(epoch) == .refused : false
         return Fence(lineage: lineage, epoch: epoch, place: place, isEnforced: isEnforced)
+    }
+
+    /// The epoch for writing to two stores, which the writer must then `claim` in each. It keeps
+    /// its own, or takes one above all that it knows: a store that was away may lack the last.
+    package static func shared(
+        _ known: Fence?,
+        lineage: String,
+        place: String,
+        _ contents: BackupSeries.Contents,
+        seizes: Bool = false
+    ) -> Fence {
+        let own = known?.lineage == lineage ? known : nil
+        if let own, own.place == place, !seizes { return own }
+        let highest = max(contents.epochs[lineage] ?? 0, own?.epoch ?? 0)
+        return Fence(lineage: lineage, epoch: highest + 1, place: place, isEnforced: true)
     }
 
     /// Looks for what was written from this place among what the store has.
@@ -119,8 +127,63 @@ extension BackupSeries {
         return try marker(of: writer.epoch + 1, writer.lineage) == .missing
     }
 
+    /// Like `admits`, for one of two stores. A store that lacks the epoch is new, was emptied or was
+    /// away, and accepts nothing before `claim`.
+    package func admitsAsOneOfTwo(_ writer: Fence) throws(StoreError) -> Bool {
+        if try marker(of: writer.epoch, writer.lineage) == .missing,
+            try contents().epochs[writer.lineage] ?? 0 < writer.epoch
+        {
+            let what = "\(store.place) lacks this operator's epoch until the next store check"
+            throw StoreError(.unavailable, what)
+        }
+        return try admits(writer)
+    }
+
+    /// Creates the writer's marker in one of two stores unless it is there, and probes whether the
+    /// store refuses to create it twice.
+    ///
+    /// - Parameter lastClaim: The result of the last call for this store.
+    /// - Returns: The fence as this store enforces it; nil if another operator has taken over.
+    package func claim(
+        _ writer: Fence,
+        in contents: Contents,
+        lastClaim: Fence?
+    ) throws(StoreError) -> Fence? {
+        func create(_ epoch: Int) throws(StoreError) -> Creation {
+            try store.create(epochName(epoch, of: writer.lineage), Array(writer.place.utf8))
+        }
+        let highest = contents.epochs[writer.lineage] ?? 0
+        if highest > writer.epoch { return nil }
+        var claimed = writer
+        claimed.isEnforced = lastClaim?.isEnforced ?? true
+        if try marker(of: writer.epoch, writer.lineage) == .missing {
+            // The writer of `highest` looks only at the epoch after its own.
+            if highest > 0, highest + 1 < writer.epoch { _ = try create(highest + 1) }
+            switch try create(writer.epoch) {
+            case .made: claimed.isEnforced = try create(writer.epoch) == .refused
+            case .madeUnguarded: claimed.isEnforced = false
+            case .refused: break
+            }
+        }
+        return try admits(writer) ? claimed : nil
+    }
+
+    /// The error for a writer that another operator has superseded.
+    package func takenOver(from writer: Fence, in contents: Contents) -> StoreError {
+        StoreError(
+            .denied,
+            "another operator has taken over the backups of \(cluster) "
+                + "(epoch \(writer.highestEpoch(in: contents)); this operator has \(writer.epoch))",
+            remedy: "stop the other operator, or if it is gone, run "
+                + "`etcd-operator backup create \(cluster.argument) --take-over`"
+        )
+    }
+
     /// The machine and directory that wrote a backup, as its `Fence` recorded them.
     package func writer(of backup: Backup) throws(StoreError) -> String {
+        if secondary != nil {
+            return try fromEitherStore { copy throws(StoreError) in try copy.writer(of: backup) }
+        }
         if case .writer(let place) = try marker(of: backup.epoch, backup.lineage) { return place }
         let name = epochName(backup.epoch, of: backup.lineage)
         throw StoreError(

@@ -6,6 +6,8 @@ package enum Retention {
         package let backup: Backup
         package let isKept: Bool
         package let reason: String
+        /// No rule needs it. It may still be kept, because deletions per run are limited.
+        package var isExpired = false
     }
 
     /// Those of the present life that stay whatever the policy says.
@@ -70,11 +72,15 @@ package enum Retention {
                     verdicts.append(Verdict(backup: backup, isKept: true, reason: reason))
                 } else if left == 0 {
                     let reason = "the limit of deletions per run is reached"
-                    verdicts.append(Verdict(backup: backup, isKept: true, reason: reason))
+                    verdicts.append(
+                        Verdict(backup: backup, isKept: true, reason: reason, isExpired: true)
+                    )
                 } else {
                     left -= 1
                     let reason = "expired under spec.backup.retention"
-                    verdicts.append(Verdict(backup: backup, isKept: false, reason: reason))
+                    verdicts.append(
+                        Verdict(backup: backup, isKept: false, reason: reason, isExpired: true)
+                    )
                 }
             }
         }

@@ -53,11 +53,19 @@ package struct BackupDirectory: Sendable {
     /// Why old backups or delta segments could not be removed after the last backup.
     package var pruneWarning: String? { memory().pruneWarning }
 
+    /// A check for unreadable segments that includes those the operator has found.
+    package var segmentCheck: SegmentCheck {
+        SegmentCheck(known: memory().unreadableSegments, reads: true)
+    }
+
     /// Problems in the backup store that did not stop the last backup.
     package var warnings: [String] {
         let memory = memory()
         let problems = memory.problems.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }
-        return problems + memory.warnings
+        let failures: [String] = (memory.stores ?? []).compactMap { store in
+            store.seen.failure.map { "backup store \(store.seen.place) is failing: \($0)" }
+        }
+        return problems + failures + memory.warnings
     }
 
     func save(_ memory: BackupMemory) throws(OperatorError) {
@@ -142,6 +150,11 @@ struct BackupMemory: Hashable, Codable {
     var archiveWarning: String?
     /// A gap in the delta log that a full backup closed within a day before the last check.
     var closedGap: String?
+    /// `Contents.unreadableDeltas`; nil if there are none.
+    var unreadableSegments: [String: String]?
+    /// With a secondary store, both stores, the primary first. The other fields then describe the
+    /// two together.
+    var stores: [StoreMemory]?
 
     private static let most = 4000
     /// The name that a problem of the log has.
@@ -152,8 +165,21 @@ struct BackupMemory: Hashable, Codable {
         looked = wallNow()
         backups = contents.kept.suffix(BackupMemory.most).map(\.brief)
         // No state file may be larger than so many make it.
-        lost = contents.lost.suffix(BackupMemory.most - backups.count).map(\.brief)
-        problems = contents.problems
+        let room = BackupMemory.most - backups.count
+        if contents.outage == nil {
+            lost = contents.lost.suffix(room).map(\.brief)
+            problems = contents.problems
+        } else {
+            // One of two stores can neither prove a loss nor end it.
+            let names = Set(backups.map(\.name))
+            lost = lost?.filter { !names.contains($0.name) }.suffix(room)
+            let missing = Set((lost ?? []).map(\.name))
+            problems = problems.filter { missing.contains($0.key) }
+            problems.merge(contents.problems) { $1 }
+        }
+        unreadableSegments = contents.unreadableDeltas.isEmpty ? nil : contents.unreadableDeltas
+        // A store that returns may fill a gap in the other.
+        if stores != nil { firstLost = nil }
         let archived = contents.unreadable.filter(\.isArchived).map(\.name)
         for name in archived { problems[name] = nil }
         archiveWarning = archived.max().map { newest in
@@ -169,11 +195,6 @@ struct BackupMemory: Hashable, Codable {
 }
 
 extension BackupMemory {
-    /// What of it holds for a store: another one has other backups.
-    func forStore(_ place: String) -> BackupMemory {
-        store == place ? self : BackupMemory(store: place, requested: requested)
-    }
-
     /// Looks for what the store has lost of the log.
     private mutating func findGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) {
         closedGap = nil
@@ -183,7 +204,10 @@ extension BackupMemory {
         if let gap = gaps.last {
             firstLost = max(firstLost ?? 0, gap.revisions.lowerBound)
             guard let backup = gap.closedBy else {
-                problems[BackupMemory.log] = gap.description
+                let cause = contents.unreadableDeltas.min { $0.key < $1.key }.map {
+                    "; \($0.value)"
+                }
+                problems[BackupMemory.log] = gap.description + (cause ?? "")
                 return
             }
             if wallNow().since(backup.time) < .seconds(86_400) { closedGap = gap.description }
@@ -233,7 +257,7 @@ extension Backup {
 }
 
 extension BackupObservation.Summary {
-    fileprivate init(_ backup: Backup) {
+    init(_ backup: Backup) {
         self.init(
             name: backup.name,
             time: backup.time,
@@ -340,7 +364,7 @@ extension ClusterDirectory {
     /// store.
     package func observedBackups(_ spec: ClusterSpec.Backup) -> BackupObservation? {
         guard let place = spec.place else { return nil }
-        let memory = backups.memory().forStore(place)
+        let memory = backups.memory().forStores(of: spec)
         var seen = BackupObservation(store: place)
         seen.count = memory.backups.count
         // Where the clock was set back since, what came last has not the latest time.
@@ -355,7 +379,12 @@ extension ClusterDirectory {
         seen.requested = memory.requested ?? [:]
         // The next rewind reports a file that cannot be read.
         seen.rewinds = (try? backups.rewinds()).flatMap { $0.isEmpty ? nil : $0 }
-        seen.isUnguarded = memory.fence?.isEnforced == false
+        seen.isUnguarded = memory.stores == nil && memory.fence?.isEnforced == false
+        seen.stores = memory.stores?.map { store in
+            var seen = store.seen
+            seen.isUnguarded = store.fence?.isEnforced == false
+            return seen
+        }
         if let schedule = spec.schedule, let last = seen.last {
             let offset = schedule.offsets(defaultZone: spec.timeZone)
             seen.next = schedule.next(after: last.time, offset: offset)

@@ -53,7 +53,7 @@ package struct BackupJob: Sendable {
         }
         let lock = try directory.lock()
         defer { lock.release() }
-        var memory = directory.memory().forStore(record.accepted.spec.backup.place ?? "")
+        var memory = directory.memory().forStores(of: record.accepted.spec.backup)
         memory.tried = wallNow()
         do throws(OperatorError) {
             let backup = try await take(order, of: record, &memory)
@@ -71,15 +71,25 @@ package struct BackupJob: Sendable {
         }
     }
 
-    /// Looks whether the store still has what it had. What it has lost is told by the status.
-    package func look() throws(OperatorError) {
+    /// Checks that the store still has what it had, and records any loss for the status.
+    ///
+    /// - Parameter catchesUp: Also copy to each of two stores what it lacks, which takes minutes.
+    package func look(catchesUp: Bool = false) throws(OperatorError) {
         guard let record = try cluster.record() else { return }
         let before = directory.memory()
-        var memory = before.forStore(record.accepted.spec.backup.place ?? "")
+        var memory = before.forStores(of: record.accepted.spec.backup)
+        var catchUp: CatchUp?
         do throws(OperatorError) {
             let series = try BackupSeries(of: record.cluster, record.accepted.spec.backup)
-            let log = LogDirectory(of: directory).stored(of: record, memory)
-            memory.take(try contents(of: series, record, memory), log)
+            let contents = try list(series, record, &memory, readsSegments: true)
+            if catchesUp, series.secondary != nil {
+                catchUp = CatchUp(
+                    record: record,
+                    directory: directory,
+                    series: series,
+                    contents: contents
+                )
+            }
             // What a backup has failed for may still be so.
             if memory.failures == 0 { memory.failure = nil }
         } catch {
@@ -98,24 +108,83 @@ package struct BackupJob: Sendable {
         defer { lock.release() }
         // Of one that was killed while it copied.
         try cleanUnlessPacked()
-        // Whoever has written there since knows more.
-        if directory.memory() == before { try directory.save(memory) }
+        // A backup that ran meanwhile has recorded a newer listing.
+        guard directory.memory() == before else { return }
+        if let catchUp {
+            tell("comparing the backup stores")
+            catchUp.run(&memory)
+        }
+        try directory.save(memory)
     }
 
-    /// - Parameter isEmptied: Somebody says that the store has lost what was written there.
-    private func contents(
-        of series: BackupSeries,
+    /// Lists the stores and records the result in `memory`.
+    ///
+    /// - Parameter isEmptied: The user has confirmed that the store lost its contents.
+    private func list(
+        _ series: BackupSeries,
         _ record: ClusterRecord,
-        _ memory: BackupMemory,
+        _ memory: inout BackupMemory,
+        readsSegments: Bool = false,
         isEmptied: Bool = false
     ) throws(OperatorError) -> BackupSeries.Contents {
-        try storing { () throws(StoreError) in
-            let contents = try series.contents(known: memory.known, of: record.uid)
-            if !isEmptied {
-                let place = cluster.writerPlace.description
-                try memory.fence?.check(in: contents, series, place: place)
+        let log = LogDirectory(of: directory).stored(of: record, memory)
+        let check = SegmentCheck(known: memory.unreadableSegments, reads: readsSegments)
+        return try storing { () throws(StoreError) in
+            do throws(StoreError) {
+                let contents = try series.contents(
+                    known: memory.known,
+                    of: record.uid,
+                    checking: check
+                )
+                // One of two stores that was emptied is refilled instead.
+                if !isEmptied, series.secondary == nil {
+                    let place = cluster.writerPlace.description
+                    try memory.fence?.check(in: contents, series, place: place)
+                }
+                memory.take(contents, log)
+                memory.survey(contents, of: record)
+                return contents
+            } catch {
+                for index in (memory.stores ?? []).indices {
+                    memory.stores?[index].seen.failure = error.description
+                }
+                throw error
             }
-            return contents
+        }
+    }
+
+    /// Keeps this operator's epoch, or takes the next (safety rule 29).
+    private func passFence(
+        _ order: Order,
+        of record: ClusterRecord,
+        _ series: BackupSeries,
+        _ contents: BackupSeries.Contents,
+        _ targets: inout WriteSet,
+        _ memory: inout BackupMemory
+    ) throws(OperatorError) -> Fence {
+        let (known, lineage, place) = (
+            memory.fence, record.lineage, cluster.writerPlace.description
+        )
+        return try storing { () throws(StoreError) in
+            guard series.secondary != nil else {
+                return try Fence.pass(
+                    known,
+                    lineage: lineage,
+                    place: place,
+                    contents,
+                    series,
+                    seizes: order.seizes
+                )
+            }
+            let fence = Fence.shared(
+                known,
+                lineage: lineage,
+                place: place,
+                contents,
+                seizes: order.seizes
+            )
+            try memory.claim(fence, in: &targets, series, contents)
+            return fence
         }
     }
 
@@ -127,40 +196,32 @@ package struct BackupJob: Sendable {
         let spec = record.accepted.spec.backup
         let ring = try spec.keyRing()
         let series = try BackupSeries(of: record.cluster, spec)
-        tell("listing backups in \(series.store.place)")
-        let log = LogDirectory(of: directory).stored(of: record, memory)
-        // Before a byte is read: who may not write need not begin.
-        var contents = try contents(of: series, record, memory, isEmptied: order.seizes)
-        memory.take(contents, log)
+        tell("listing backups in \(series.place)")
+        let contents = try list(series, record, &memory, isEmptied: order.seizes)
         // It was taken before what was known of that here got lost.
         if let request = order.request,
             let taken = contents.backups.first(where: { $0.request == request })
         {
             return taken
         }
-        let lineage = record.lineage
-        let fence = try storing { [fence = memory.fence] () throws(StoreError) in
-            try Fence.pass(
-                fence,
-                lineage: lineage,
-                place: cluster.writerPlace.description,
-                contents,
-                series,
-                seizes: order.seizes
-            )
-        }
+        var targets = WriteSet(series, listed: contents)
+        defer { memory.note(targets) }
+        let fence = try passFence(order, of: record, series, contents, &targets, &memory)
         memory.fence = fence
         // The store was emptied, or another operator has let go what is not there.
         if order.seizes { memory.forgetLost() }
         try directory.save(memory)
 
-        do throws(StoreError) {
-            // The store may need this space for the new backup.
-            try series.purgeDeleted(of: record, &contents)
-        } catch {
-            memory.pruneFailure = error.description
+        for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
+        {
+            do throws(StoreError) {
+                // The store may need this space for the new backup.
+                try store.series.purgeDeleted(of: record, &store.contents)
+            } catch {
+                memory.pruneFailure = error.description
+            }
         }
-        let unsaved = try await storeSafety(record, fence, ring, series)
+        let unsaved = try await storeSafety(record, fence, ring, &targets)
 
         let broken = try brokenOff(order, fence, ring)
         // Whatever the log needs from here on this backup may not have.
@@ -171,42 +232,72 @@ package struct BackupJob: Sendable {
         // The key that will be there when it is needed is the one that is there now.
         let keys = try spec.keyRing()
         let isOurs = try storing { () throws(StoreError) in
-            try series.admits(fence)
+            try targets.admits(fence)
         }
         guard isOurs else {
             let what = "another operator has taken over the backups of \(record.cluster)"
-            throw OperatorError(.refused, what, at: series.store.place)
+            throw OperatorError(.refused, what, at: series.place)
         }
         let total = 2 * backup.object.size
         try storing { () throws(StoreError) in
-            try series.add(backup, object, keys) { done in
-                tell("storing and verifying", done, of: total)
+            try targets.write { copy, _ throws(StoreError) in
+                try copy.add(backup, object, keys) { done in
+                    tell("storing and verifying", done, of: total)
+                }
             }
         }
         memory.answered = need ?? memory.answered
         try clean()
         memory.add(backup)
-        prune(series, record, &memory)
+        prune(series, targets, record, &memory)
         memory.problems.merge(unsaved) { _, new in new }
         return backup
     }
 
-    /// Applies retention. The backup is already stored, so a failure is only a warning.
+    /// Applies each store's retention. The backup is already stored, so a failure is only a warning.
     private func prune(
         _ series: BackupSeries,
+        _ targets: WriteSet,
         _ record: ClusterRecord,
         _ memory: inout BackupMemory
     ) {
         tell("pruning old backups")
         let end = LogDirectory(of: directory).stored(of: record, memory)
+        let check = SegmentCheck(known: memory.unreadableSegments, reads: false)
+        var contents: BackupSeries.Contents
         do throws(StoreError) {
-            var contents = try series.contents(known: memory.known, of: record.uid)
-            defer { memory.take(contents, end) }
-            try series.prune(record, &contents)
-            memory.pruneFailure = nil
+            contents = try series.contents(known: memory.known, of: record.uid, checking: check)
         } catch {
             memory.pruneFailure = error.description
+            return
         }
+        memory.pruneFailure = nil
+        var listings = contents.listings
+        for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
+        {
+            // After a change of stores, the old one has history that the new one still has to copy.
+            // A younger backlog is only a segment that arrived between the two listings.
+            let other = 1 - store.index
+            if targets.indices.contains(other),
+                let since = contents.backlog(of: other, record)?.since,
+                wallNow().since(since) > .seconds(600)
+            {
+                continue
+            }
+            do throws(StoreError) {
+                try store.series.prune(record, store: store.index, &store.contents)
+            } catch {
+                memory.pruneFailure = error.description
+            }
+            if listings.isEmpty {
+                contents = store.contents
+            } else {
+                listings[store.index] = .success(store.contents)
+            }
+        }
+        if !listings.isEmpty { contents = series.merge(listings, lost: contents.lost) }
+        memory.take(contents, end)
+        memory.survey(contents, of: record)
     }
 
     /// Takes what restores have saved into the store. What cannot be read stays, and keeps nothing
@@ -215,7 +306,7 @@ package struct BackupJob: Sendable {
         _ record: ClusterRecord,
         _ fence: Fence,
         _ ring: KeyRing,
-        _ series: BackupSeries
+        _ targets: inout WriteSet
     ) async throws(OperatorError) -> [String: String] {
         let disk = directory.disk
         let folder = directory.path + "/safety"
@@ -226,7 +317,7 @@ package struct BackupJob: Sendable {
         var unsaved: [String: String] = [:]
         for name in names where name.hasSuffix(".json") {
             do throws(OperatorError) {
-                try await storeSafety(name, in: folder, record, fence, ring, series)
+                try await storeSafety(name, in: folder, record, fence, ring, &targets)
             } catch {
                 // Where the store fails it fails for all.
                 if error.code == .store { throw error }
@@ -242,7 +333,7 @@ package struct BackupJob: Sendable {
         _ record: ClusterRecord,
         _ fence: Fence,
         _ ring: KeyRing,
-        _ series: BackupSeries
+        _ targets: inout WriteSet
     ) async throws(OperatorError) {
         let disk = directory.disk
         let path = "\(folder)/\(name.dropLast(5)).db"
@@ -300,7 +391,9 @@ package struct BackupJob: Sendable {
             resource: record.accepted.toKeep.tree
         )
         try storing { () throws(StoreError) in
-            try series.add(manifest, object, ring) { _ in }
+            try targets.write { copy, _ throws(StoreError) in
+                try copy.add(manifest, object, ring) { _ in }
+            }
         }
         try onDisk { () throws(DiskError) in
             try disk.remove(path)

@@ -9,9 +9,11 @@ extension BackupSeries {
 
     /// Marks the backups that retention no longer needs as deleted, and removes those that were
     /// marked a day ago. `contents` reflects the progress even if this throws.
-    func prune(_ record: ClusterRecord, _ contents: inout Contents) throws(StoreError) {
+    ///
+    /// - Parameter store: Selects the retention: 0 for the primary store, 1 for the secondary.
+    func prune(_ record: ClusterRecord, store: Int, _ contents: inout Contents) throws(StoreError) {
         let now = contents.now
-        var verdicts = contents.verdicts(for: record, at: now)
+        var verdicts = contents.verdicts(on: contents.kept, for: record, store: store, at: now)
         var probed: Set<String> = []
         // A backup that cannot be read must not count towards retention and displace one that can.
         while verdicts.contains(where: { !$0.isKept }) {
@@ -22,7 +24,7 @@ extension BackupSeries {
                 probed.insert(backup.name)
                 if let unreadable = try probe(backup) { contents.add(unreadable) }
             }
-            verdicts = contents.verdicts(for: record, at: now)
+            verdicts = contents.verdicts(on: contents.kept, for: record, store: store, at: now)
         }
         for verdict in verdicts where !verdict.isKept {
             try delete(verdict.backup)
@@ -75,12 +77,14 @@ extension BackupSeries.Contents {
     /// A clock that is ahead would make all of them old (safety rule 30).
     var now: Timestamp { min(wallNow(), newest ?? wallNow()) }
 
-    fileprivate func verdicts(for record: ClusterRecord, at now: Timestamp) -> [Retention.Verdict] {
+    func verdicts(on backups: [Backup], for record: ClusterRecord, store: Int, at now: Timestamp)
+        -> [Retention.Verdict]
+    {
         let spec = record.accepted.spec.backup
         let restore = record.restores?.last
         return Retention.verdicts(
-            on: kept,
-            spec.retention,
+            on: backups,
+            store == 0 ? spec.retention : spec.secondary.retention,
             at: now,
             upTo: limit,
             restored: record.backupToGoBackTo(at: now),

@@ -3,18 +3,13 @@ package import ClusterAPI
 package import Controller
 import DiskIO
 package import Machine
-import SystemClock
 
 extension ClusterSpec.Backup {
-    /// Where backups are, for people; nil where there are none.
-    var place: String? {
-        if let folder = store.folder { return folder }
-        return store.s3.map { s3 in
-            // A bucket of the same name elsewhere has other backups.
-            "s3://\(s3.bucket)\(s3.prefix.map { "/\($0)" } ?? "")"
-                + (s3.endpoint.map { " at \(withoutTrailingSlashes($0))" } ?? "")
-        }
-    }
+    /// The location of the primary store; nil if there is none.
+    var place: String? { store.place }
+
+    /// The primary store, and the secondary if there is one.
+    var stores: [Store] { secondary.store.isThere ? [store, secondary.store] : [store] }
 
     /// What backups are sealed with.
     package func keyRing() throws(OperatorError) -> KeyRing {
@@ -27,51 +22,26 @@ extension ClusterSpec.Backup {
 }
 
 extension BackupSeries {
-    /// The backups of a cluster, where a spec says that they are.
+    /// The backups of a cluster in the stores that its spec names.
     package init(
         of cluster: ClusterName,
         _ spec: ClusterSpec.Backup
     ) throws(OperatorError) {
-        if let folder = spec.store.folder {
-            // Below a mount point there is a folder too, and it looks like a store that is empty.
-            if let point = MountTable().missing(for: folder) {
-                throw OperatorError(
-                    .store,
-                    "nothing is mounted at \(point)",
-                    at: folder,
-                    remedy: "mount the backup volume"
-                )
-            }
-            let store = try storing { () throws(StoreError) in try FolderStore(folder) }
-            self.init(of: cluster, in: store)
-            hasKey = spec.keyFile != nil
-            return
+        try self.init(of: cluster, spec, timeout: nil)
+    }
+
+    /// - Parameter timeout: How long one of two stores may make no progress; nil for the default.
+    init(
+        of cluster: ClusterName,
+        _ spec: ClusterSpec.Backup,
+        timeout: Duration?
+    ) throws(OperatorError) {
+        if spec.store.isThere, spec.secondary.store.isThere {
+            let stores = spec.stores.map { $0.timed(for: cluster, timeout: timeout) }
+            self.init(of: cluster, in: stores[0], secondary: stores[1])
+        } else {
+            self.init(of: cluster, in: try spec.store.open(for: cluster))
         }
-        guard let s3 = spec.store.s3 else {
-            throw OperatorError(
-                .notFound,
-                "\(cluster.argument) has no backup store",
-                remedy: "set spec.backup.store in its spec file"
-            )
-        }
-        if let file = s3.credentialsFile { try checkSecret(file) }
-        var configuration = S3Store.Configuration(
-            bucket: s3.bucket,
-            prefix: (s3.prefix ?? "").split(separator: "/").joined(separator: "/"),
-            region: s3.region,
-            endpoint: s3.endpoint
-        )
-        configuration.isVirtualHost = s3.addressing == .virtualHost
-        configuration.trustedCertificates = s3.caFile
-        configuration.serverSideEncryption = s3.serverSideEncryption
-        configuration.kmsKeyID = s3.kmsKeyID
-        let credentials = S3Credentials(
-            file: s3.credentialsFile,
-            profile: s3.profile,
-            variable: { environment($0) },
-            now: wallNow
-        )
-        self.init(of: cluster, in: S3Store(configuration, credentials))
         hasKey = spec.keyFile != nil
     }
 
@@ -84,9 +54,11 @@ extension BackupSeries {
         with known: ClusterDirectory?
     ) throws(OperatorError) {
         let series = try BackupSeries(of: cluster, spec)
-        let log = known.map { LogDirectory(of: $0.backups) }
-        let store: (any ObjectStore)? = log.map { StoreWithLog(series.store, $0, of: cluster) }
-        self.init(of: cluster, in: store ?? series.store)
+        func withLog(_ store: any ObjectStore) -> any ObjectStore {
+            guard let known else { return store }
+            return StoreWithLog(store, LogDirectory(of: known.backups), of: cluster)
+        }
+        self.init(of: cluster, in: withLog(series.store), secondary: series.secondary.map(withLog))
         hasKey = series.hasKey
     }
 }
@@ -109,11 +81,16 @@ extension BackupSeries {
         }
         throw OperatorError(
             .notFound,
-            "\(store.place) has no backup \(name) of \(cluster)",
+            "\(place) has no backup \(name) of \(cluster)\(contents.outageNote)",
             remedy: "list the backups with `etcd-operator backup list \(cluster.argument)`, or "
                 + "specify a revision or a time such as 2026-11-22T10:15:00Z"
         )
     }
+}
+
+extension BackupSeries.Contents {
+    /// Ends a message that something was not found, if one of two stores could not be listed.
+    package var outageNote: String { outage.map { " (\($0))" } ?? "" }
 }
 
 /// Does something with a store; its errors are the operator's.

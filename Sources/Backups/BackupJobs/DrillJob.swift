@@ -66,12 +66,15 @@ package struct DrillJob: Sendable {
             // A member that another drill has left still uses its files.
             try await LocalRuntime.stopOrphans(below: place.path, of: state)
             var last: RestoreDrill.Outcome?
+            var outage: BackupSeries.Contents.Outage?
             for past in try pasts(moment) {
                 seen.source += (seen.source.isEmpty ? "" : " and ") + past.name
                 let outcome = try await run(past)
+                outage = past.outage
                 seen.took = max(seen.took, outcome.took)
                 last = outcome
             }
+            if let outage { seen.source += " (\(outage.caveat))" }
             // That another moment can be had back says nothing about the newest.
             if moment?.isLatest ?? true || cluster.backups.drill == nil { try save(seen) }
             guard let last else { fatalError("the restore drill restored nothing") }

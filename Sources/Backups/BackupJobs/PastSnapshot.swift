@@ -104,13 +104,16 @@ package struct PastSnapshot {
         target.map { "revision \($0.revision)" } ?? "backup \(backup.name)"
     }
 
+    /// Set if only one of two stores could be listed.
+    package var outage: BackupSeries.Contents.Outage? { contents.outage }
+
     /// Fails if a gap in the delta log keeps `latest` from reaching the last saved revision.
     func checkForGap() throws(OperatorError) {
         guard let target, let gap = target.gap else { return }
         throw OperatorError(
             .damaged,
             "a restore of \(series.cluster) would stop at revision \(target.revision): \(gap)",
-            at: series.store.place,
+            at: series.place,
             remedy: "put the segments back, or take a full backup with `etcd-operator backup "
                 + "create \(series.cluster.argument)`"
         )

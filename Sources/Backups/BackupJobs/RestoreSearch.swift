@@ -107,6 +107,15 @@ struct RestoreSearch {
             try series.checkReadable("latest", in: contents, of: nil)
         }
         guard let last else {
+            // The unreachable store may hold this cluster's past (safety rules 1 and 11). A restore
+            // from a backup proceeds, because that is how a cluster survives the loss of a store.
+            if let outage = contents.outage, !isAsked || (wanted.backup == nil && past.isEmpty) {
+                throw OperatorError(
+                    .store,
+                    "cannot rule out existing backups in \(outage.place): \(outage.failure)",
+                    remedy: "if that store is gone for good, remove it from spec.backup"
+                )
+            }
             // Rule 1: its manifest tells that the restore was carried out, whatever its data is.
             if isAsked, let damaged = contents.damaged.last(where: { $0.hasSeen(wanted.id) }) {
                 throw unclear("backup \(damaged.name) is damaged", series, wanted)
@@ -127,6 +136,8 @@ struct RestoreSearch {
         }
         let spec = try spec()
         let target = try LogTarget(endOf: last, in: contents, series, spec, uploaded: nil)
+        var series = series
+        series.caveat = contents.outage?.caveat
         return (.backup(last, series, spec, target), FormerLives(of: last, in: contents))
     }
 
@@ -149,7 +160,7 @@ struct RestoreSearch {
         return OperatorError(
             .refused,
             "\(what), and \(why)",
-            at: series.store.place,
+            at: series.place,
             remedy: "restore the newest backup with `etcd-operator restore "
                 + "\(series.cluster.argument)`, or \(other)"
         )
@@ -192,27 +203,31 @@ struct RestoreSearch {
         }
         let uploaded = state.cluster(owner).lastUpload(to: spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }
+        series.caveat = contents.outage?.caveat
         let uid = other == nil ? try cluster.record()?.uid : nil
         try series.checkReadable(wanted, in: contents, of: uid)
         guard let backup = contents.backup(name, of: uid) else {
             let why = contents.problems[name].map { "cannot be used: \($0)" } ?? "not found"
             throw OperatorError(
                 .notFound,
-                "backup \(name) of \(series.cluster) \(why)",
-                at: series.store.place,
+                "backup \(name) of \(series.cluster) \(why)\(contents.outageNote)",
+                at: series.place,
                 remedy:
                     "list the backups with `etcd-operator backup list \(series.cluster.argument)`"
             )
         }
         // Nobody has asked for this restore, so nobody has said that a namesake's will do.
         if RestoreOrigin(id: wanted.id) == .dataLoss, backup.uid != uid {
-            let what = "\(series.store.place) has no backup of this cluster, only of others with "
+            let what = "\(series.place) has no backup of this cluster, only of others with "
             throw OperatorError(
                 .notFound,
                 what + "the same name",
                 remedy:
                     "choose one with `etcd-operator restore \(series.cluster.argument) --to BACKUP`"
             )
+        }
+        if RestoreOrigin(id: wanted.id) == .dataLoss {
+            try checkNothingNewer(than: backup, in: contents, spec, uploaded: uploaded)
         }
         let past = other == nil ? FormerLives(of: backup, in: contents) : nil
         let log = LogDirectory(of: cluster.backups).observation()
@@ -240,6 +255,31 @@ struct RestoreSearch {
         return (.backup(target.base, series, spec, target), past)
     }
 
+    /// An automatic restore waits for an unreachable store that is known to hold newer data than
+    /// the other. Only a user may give that data up.
+    private func checkNothingNewer(
+        than backup: Backup,
+        in contents: BackupSeries.Contents,
+        _ spec: ClusterSpec.Backup,
+        uploaded: StoredChange?
+    ) throws(OperatorError) {
+        guard let outage = contents.outage else { return }
+        let reached = contents.deltas(after: backup).last?.last ?? backup.revision
+        let stores = cluster.backups.memory().forStores(of: spec).stores ?? []
+        let last = stores.first { $0.seen.place == outage.place }?.seen.last
+        let hasNewerBackup = last.map {
+            ($0.incarnation, $0.revision) > (backup.incarnation, reached)
+        }
+        let hasNewerLog = (uploaded?.lastRevision(in: backup.lineage) ?? 0) > reached
+        guard hasNewerBackup == true || hasNewerLog else { return }
+        throw OperatorError(
+            .store,
+            "the changes after revision \(reached) are only in \(outage.place): \(outage.failure)",
+            remedy: "bring that store back, or accept the loss with `etcd-operator restore "
+                + "\(cluster.name.argument)`"
+        )
+    }
+
     /// Brings into the store what changed last and waits for it on this machine. Whoever saves
     /// changes ends with the members, and would store that only once the cluster has gone on
     /// without it.
@@ -252,9 +292,10 @@ struct RestoreSearch {
         let lock = try onDisk { () throws(DiskError) in try log.place.enter() }
         guard let lock else { return false }
         defer { lock.release() }
+        var targets = WriteSet(series)
         if let fence = cluster.backups.memory().fence {
             let isOurs = try storing { () throws(StoreError) in
-                try series.admits(fence)
+                try targets.admits(fence)
             }
             if !isOurs { return true }
         }
@@ -263,7 +304,11 @@ struct RestoreSearch {
             cluster.restorePlace.tell("storing delta log segments up to revision \(part.last)")
             let packed = try onDisk { () throws(DiskError) in try log.packed(part) }
             let sealed = part.sealed(packed, ring, of: cluster.name)
-            try storing { () throws(StoreError) in try series.add(sealed.part, sealed.packed) }
+            try storing { () throws(StoreError) in
+                try targets.write { copy, _ throws(StoreError) in
+                    try copy.add(sealed.part, sealed.packed)
+                }
+            }
             try onDisk { () throws(DiskError) in try log.remove(part) }
         }
         return true

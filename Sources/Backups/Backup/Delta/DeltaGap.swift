@@ -78,10 +78,12 @@ extension BackupSeries.Contents {
 extension BackupSeries {
     /// Rereads the segments that are marked as damaged, and unmarks those that have been repaired.
     package func recheckDamagedSegments(_ ring: KeyRing) throws(StoreError) {
-        for segment in try contents().damagedDeltas {
-            // A segment that still cannot be read keeps its mark, and is reported as a gap.
-            guard (try? content(of: segment, ring)) != nil else { continue }
-            try store.remove(damageName(of: segment))
+        for (_, copy, own) in reachable(in: try contents()) {
+            for segment in own.damagedDeltas {
+                // A segment that still cannot be read keeps its mark, and is reported as a gap.
+                guard (try? copy.content(of: segment, ring)) != nil else { continue }
+                try copy.store.remove(damageName(of: segment))
+            }
         }
     }
 }

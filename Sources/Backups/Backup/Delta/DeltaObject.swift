@@ -223,6 +223,9 @@ extension BackupSeries {
     /// The same as `content`, for whoever goes by it: the store remembers a part that is damaged,
     /// so that the next one who needs it knows beforehand.
     package func fetch(_ part: DeltaObject, _ ring: KeyRing) throws(StoreError) -> [UInt8] {
+        if secondary != nil {
+            return try fromEitherStore { copy throws(StoreError) in try copy.fetch(part, ring) }
+        }
         do throws(StoreError) {
             return try content(of: part, ring)
         } catch {
@@ -252,30 +255,44 @@ extension BackupSeries {
         of part: DeltaObject,
         _ ring: KeyRing
     ) throws(StoreError) -> [UInt8] {
+        if secondary != nil {
+            return try fromEitherStore { copy throws(StoreError) in
+                try copy.content(of: part, ring)
+            }
+        }
         do throws(StoreError) {
             let stored = try store.read(name(of: part), atMost: BackupSeries.mostDelta)
-            var packed = stored
-            if part.isSealed {
-                var unsealer = Unsealer(ring, context: name(of: part))
-                packed = try unsealer.add(stored) + unsealer.finish()
-            }
-            var content: [UInt8] = []
-            let decompressor = Decompressor()
-            try decompressor.add(packed) { bytes throws(StoreError) in
-                content += bytes
-                guard content.count <= BackupSeries.mostDelta else {
-                    throw StoreError(.damaged, "the decompressed data is larger than expected")
-                }
-            }
-            guard decompressor.isComplete, DeltaObject.hash(of: content) == part.hash else {
-                throw StoreError(.damaged, "the content does not match its checksum")
-            }
-            return content
+            return try unpack(stored, of: part, ring)
         } catch {
             throw StoreError(error.kind, "segment \(part.fileName) cannot be used: \(error)")
         }
     }
 
+    /// Decrypts and decompresses a segment, and checks it against the hash in its name.
+    func unpack(
+        _ stored: [UInt8],
+        of part: DeltaObject,
+        _ ring: KeyRing
+    ) throws(StoreError) -> [UInt8] {
+        var packed = stored
+        if part.isSealed {
+            var unsealer = Unsealer(ring, context: name(of: part))
+            packed = try unsealer.add(stored) + unsealer.finish()
+        }
+        var content: [UInt8] = []
+        let decompressor = Decompressor()
+        try decompressor.add(packed) { bytes throws(StoreError) in
+            content += bytes
+            guard content.count <= BackupSeries.mostDelta else {
+                throw StoreError(.damaged, "the decompressed data is larger than expected")
+            }
+        }
+        guard decompressor.isComplete, DeltaObject.hash(of: content) == part.hash else {
+            throw StoreError(.damaged, "the content does not match its checksum")
+        }
+        return content
+    }
+
     /// Bytes; they are cut long before.
-    private static let mostDelta = 1 << 28
+    static let mostDelta = 1 << 28
 }

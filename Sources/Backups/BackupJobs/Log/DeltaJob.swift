@@ -60,7 +60,7 @@ package struct DeltaJob: Sendable {
     private func follow(_ record: ClusterRecord) async throws(OperatorError) {
         let writer = try DeltaWriter(record, cluster, directory)
         // There is no other copy of it, and no room for more.
-        if writer.isCrowded, case .waits = writer.sendAll() { throw DeltaJob.crowded }
+        if writer.isCrowded, case .waits = writer.makeRoom() { throw DeltaJob.crowded }
         let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
         var starts = writer.starts
         var losses = 0

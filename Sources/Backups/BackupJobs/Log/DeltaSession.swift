@@ -221,6 +221,8 @@ struct DeltaSession: Sendable {
         while !Task.isCancelled {
             switch writer.send() {
             case .done:
+                // A newer operator may have the credentials that the failing store needs.
+                if writer.hasFailingStore, isSuperseded() { return .changed }
                 pause = .seconds(1)
                 await bell.wait(atMost: pause)
             case .waits:

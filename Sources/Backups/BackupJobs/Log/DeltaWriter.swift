@@ -31,6 +31,8 @@ final class DeltaWriter: Sendable {
     private let state: Mutex<State>
     /// Nobody but `sendAll` uses it, which may take any time.
     private let series = Mutex<BackupSeries?>(nil)
+    /// Does the uploads instead if there is a secondary store.
+    private let pair: PairUploader?
 
     private struct State {
         var seen: LogObservation
@@ -60,7 +62,7 @@ final class DeltaWriter: Sendable {
     ) throws(OperatorError) {
         let spec = record.accepted.spec.backup
         let lineage = record.lineage
-        let memory = cluster.backups.memory()
+        let memory = cluster.backups.memory().forStores(of: spec)
         let contents = try DeltaWriter.contents(of: record, lineage, memory)
         let fulls = (contents?.kept ?? memory.backups).filter { $0.lineage == lineage }
         guard let fence = memory.fence, fence.lineage == lineage, !fulls.isEmpty,
@@ -86,7 +88,11 @@ final class DeltaWriter: Sendable {
             last: last?.incarnation == record.incarnation ? last : nil
         )
         starts = start.revisions
-        state = Mutex(State(seen: start.seen, previous: start.previous))
+        var seen = start.seen
+        seen.uploads = nil
+        state = Mutex(State(seen: seen, previous: start.previous))
+        let isPair = spec.secondary.store.isThere
+        pair = isPair ? PairUploader(of: record.cluster, spec, directory, fence) : nil
         self.cluster = record.cluster
         self.directory = directory
         self.spec = spec
@@ -105,11 +111,14 @@ final class DeltaWriter: Sendable {
         let spec = record.accepted.spec.backup
         let isKnown = memory.store == spec.place && memory.fence?.lineage == lineage
         do throws(OperatorError) {
-            let series = try BackupSeries(of: record.cluster, spec)
+            // One of two stores that hangs must not delay the segments for the other.
+            let series = try BackupSeries(of: record.cluster, spec, timeout: .seconds(10))
             let contents = try storing { () throws(StoreError) in
                 try series.contents(known: memory.backups, of: record.uid)
             }
-            return isKnown && contents.epochs[lineage] == nil ? nil : contents
+            // The unreachable one of two stores may have the end of the log.
+            let isIncomplete = contents.epochs[lineage] == nil || contents.outage != nil
+            return isKnown && isIncomplete ? nil : contents
         } catch {
             guard isKnown, error.code == .store else { throw error }
             return nil
@@ -176,6 +185,11 @@ final class DeltaWriter: Sendable {
     ///
     /// - Returns: What came of the last time.
     func send() -> Sent {
+        if let pair {
+            return pair.send { [self] uploads, stored throws(OperatorError) in
+                try note(uploads, stored: stored)
+            }
+        }
         let (last, isFree) = state.withLock { state in
             let isFree = !state.isSending
             state.isSending = true
@@ -190,14 +204,46 @@ final class DeltaWriter: Sendable {
         return last
     }
 
+    /// Records the progress of the uploads to two stores.
+    private func note(
+        _ uploads: [LogObservation.Upload],
+        stored: DeltaObject?
+    ) throws(OperatorError) {
+        let failures = uploads.compactMap(\.failure)
+        let isNews = state.withLock { state in
+            let before = state.seen
+            state.seen.uploads = uploads
+            state.seen.failure = failures.count == uploads.count ? failures.first : nil
+            if let stored, stored.lineage == lineage {
+                state.seen.revision = max(state.seen.revision, stored.last)
+            }
+            return state.seen != before
+        }
+        if isNews { try tell() }
+    }
+
+    /// One of two stores keeps failing.
+    var hasFailingStore: Bool { pair?.hasFailingStore ?? false }
+
     /// More waits than there is room for.
     var isCrowded: Bool {
         let waiting = (try? directory.waiting(of: lineage)) ?? []
         return waiting.reduce(0) { $0 + $1.size } >= DeltaWriter.mostWaiting
     }
 
+    /// Uploads until the spool has space again, or that fails. It may take any time.
+    func makeRoom() -> Sent {
+        guard pair != nil else { return sendAll() }
+        while isCrowded {
+            let sent = send()
+            guard sent == .done else { return sent }
+            sleep(for: .milliseconds(200))
+        }
+        return .done
+    }
+
     /// Gives the store all that waits; it may take any time.
-    func sendAll() -> Sent {
+    private func sendAll() -> Sent {
         do throws(OperatorError) {
             let waiting = try onDisk { () throws(DiskError) in try directory.waiting() }
             if !waiting.isEmpty {

@@ -85,6 +85,10 @@ struct LogDirectory: Sendable {
         try disk.replace(file(part), with: packed)
     }
 
+    func contains(_ part: DeltaObject) throws(DiskError) -> Bool {
+        try disk.status(file(part)) != nil
+    }
+
     func remove(_ part: DeltaObject) throws(DiskError) { try disk.remove(file(part)) }
 
     /// Lives do not mix.

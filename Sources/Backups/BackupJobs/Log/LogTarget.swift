@@ -60,7 +60,7 @@ package struct LogTarget: Sendable {
                 throw OperatorError(
                     .notFound,
                     "cannot determine the revision of \(series.cluster) at \(time): \(error.what)",
-                    at: series.store.place,
+                    at: series.place,
                     remedy: "restorable: \(contents.reach(of: lineage))"
                 )
             }
@@ -80,7 +80,7 @@ package struct LogTarget: Sendable {
             throw OperatorError(
                 .notFound,
                 "revision \(requested) of \(series.cluster) cannot be restored\(cause)",
-                at: series.store.place,
+                at: series.place,
                 remedy: "restorable: \(contents.reach(of: lineage))"
             )
         }
@@ -121,7 +121,7 @@ package struct LogTarget: Sendable {
             .refused,
             "users or roles of \(series.cluster) \(were) changed after backup \(base.name) was "
                 + "taken, and revision \(revision) would be restored with those of \(base.time)",
-            at: series.store.place,
+            at: series.place,
             remedy: "restore a full backup, or accept the old users and roles with `restore "
                 + "--allow-old-users` (spec.restore.allowOldUsers)"
         )

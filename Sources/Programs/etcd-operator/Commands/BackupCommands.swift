@@ -107,8 +107,7 @@ struct BackupChoice: ParsableArguments {
 
     var backup: String { name.backup }
 
-    func find(in series: BackupSeries) throws -> Backup {
-        let contents = try storing { () throws(StoreError) in try series.contents() }
+    func find(in series: BackupSeries, _ contents: BackupSeries.Contents) throws -> Backup {
         try series.checkReadable(backup, in: contents, of: try scope.uid)
         return try series.backup(backup, in: contents, of: try scope.uid)
     }
@@ -188,8 +187,8 @@ struct BackupList: ParsableCommand {
         commandName: "list",
         abstract: "List a cluster's backups, oldest first.",
         discussion: """
-            Lists the full backups in the cluster's backup store. Gaps in the delta log are \
-            reported on standard error.
+            Lists the full backups in the cluster's backup stores. Gaps and unreadable segments \
+            in the delta log are reported on standard error.
 
             EXAMPLES
               # List backups
@@ -212,16 +211,21 @@ struct BackupList: ParsableCommand {
         let output = options.output
         let series = try scope.series()
         let uploaded = try scope.directory()?.lastUpload(to: try scope.spec)
-        let contents = try storing { () throws(StoreError) in try series.contents() }
+        let check = try scope.directory()?.backups.segmentCheck ?? SegmentCheck(reads: true)
+        let contents = try storing { () throws(StoreError) in try series.contents(checking: check) }
+        warn(of: contents.outage)
+        let label = Terminal.standardError.paint("warning:", .yellow)
         for (name, problem) in contents.problems.sorted(by: { $0.key < $1.key }) {
-            let label = Terminal.standardError.paint("warning:", .yellow)
             Terminal.standardError.write("\(label) backup \(name) is unusable: \(problem)\n")
+        }
+        for (_, problem) in contents.unreadableDeltas.sorted(by: { $0.key < $1.key }) {
+            Terminal.standardError.write("\(label) \(problem)\n")
         }
         try reportGaps(in: contents, uploaded: uploaded)
         let shown = options.deleted ? contents.backups : contents.kept
         if shown.isEmpty, output.format.isTable {
             Terminal.standardError.write(
-                "No backups of \(series.cluster) in \(series.store.place)\n"
+                "No backups of \(series.cluster) in \(series.place)\n"
             )
             return
         }
@@ -267,7 +271,12 @@ struct BackupDescribe: ParsableCommand {
 
     func run() throws {
         let series = try choice.scope.series()
-        let backup = try choice.find(in: series)
+        let contents = try storing { () throws(StoreError) in try series.contents() }
+        warn(of: contents.outage)
+        let backup = try choice.find(in: series, contents)
+        let stores = series.reachable(in: contents).filter { store in
+            (store.contents.backups + store.contents.damaged).contains { $0.name == backup.name }
+        }
         let layout = Layout(width: Terminal.standardOutput.columns)
         let compacted = backup.compactRevision < 0 ? "none" : "\(backup.compactRevision)"
         let facts = [
@@ -285,7 +294,7 @@ struct BackupDescribe: ParsableCommand {
             layout.pair("Snapshot", Quantity(bytes: backup.snapshot.size).rounded),
             layout.pair("Stored", Quantity(bytes: backup.object.size).rounded),
             layout.pair("Encryption", backup.keyID.map { "key \($0)" } ?? "none"),
-            layout.pair("Store", series.store.place),
+            layout.pair("Store", stores.map(\.series.store.place).joined(separator: ", ")),
         ]
         let declared = backup.resource.map { layout.section("Cluster manifest", $0.yaml) } ?? ""
         Terminal.standardOutput.write(facts.joined() + declared)
@@ -322,7 +331,10 @@ struct BackupDelete: ParsableCommand {
         let contents = try storing { () throws(StoreError) in try series.contents() }
         if !undo, contents.problems[choice.backup] != nil {
             try storing { () throws(StoreError) in
-                try series.discard(choice.backup, of: contents)
+                for store in try series.holders(of: choice.backup, in: contents)
+                where store.contents.problems[choice.backup] != nil {
+                    try store.series.discard(choice.backup, of: store.contents)
+                }
             }
             // While another backup is on its way this one may be missed, and is gone all the same.
             _ = try? isForgotten(choice.backup, isDiscarded: true)
@@ -333,9 +345,11 @@ struct BackupDelete: ParsableCommand {
             Terminal.standardOutput.write("\(choice.backup) is no longer reported as missing\n")
             return
         }
-        let backup = try choice.find(in: series)
+        let backup = try choice.find(in: series, contents)
         try storing { () throws(StoreError) in
-            if undo { try series.restoreDeleted(backup) } else { try series.delete(backup) }
+            for (copy, _) in try series.holders(of: backup.name, in: contents) {
+                if undo { try copy.restoreDeleted(backup) } else { try copy.delete(backup) }
+            }
         }
         let what = undo ? "recovered" : "deleted; use --undo within 24 hours to recover it"
         Terminal.standardOutput.write("\(backup.name) \(what)\n")
@@ -409,7 +423,7 @@ struct BackupLook: ParsableCommand {
 
     func run() throws {
         let directory = try state.open().cluster(namespace.name(cluster))
-        try BackupJob(of: directory, memberBinary: memberBinary) { _ in }.look()
+        try BackupJob(of: directory, memberBinary: memberBinary) { _ in }.look(catchesUp: true)
     }
 }
 

@@ -12,7 +12,15 @@ import Synchronization
 extension BackupScope {
     /// What the cluster held at some moment.
     func past(_ moment: PastSnapshot.Moment) throws -> PastSnapshot {
-        try PastSnapshot(at: moment, of: try name, try spec, uid: try uid, try directory())
+        let past = try PastSnapshot(
+            at: moment,
+            of: try name,
+            try spec,
+            uid: try uid,
+            try directory()
+        )
+        warn(of: past.outage)
+        return past
     }
 
     /// The same, or what it holds now.
@@ -42,6 +50,13 @@ func warn(of gap: DeltaGap) {
     let label = Terminal.standardError.paint("warning:", .yellow)
     let reached = gap.revisions.lowerBound - 1
     Terminal.standardError.write("\(label) latest stops at revision \(reached): \(gap)\n")
+}
+
+/// Warns that only one of two stores could be listed.
+func warn(of outage: BackupSeries.Contents.Outage?) {
+    guard let outage else { return }
+    let label = Terminal.standardError.paint("warning:", .yellow)
+    Terminal.standardError.write("\(label) \(outage)\n")
 }
 
 /// What a program that is interrupted in the middle of something has to say; nil: nothing.

@@ -254,6 +254,7 @@ struct Restore: AsyncParsableCommand {
         let series = try BackupSeries(of: directory.name, spec, with: directory)
         let uploaded = directory.lastUpload(to: spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }
+        warn(of: contents.outage)
         let uid = try directory.record()?.uid
         try series.checkReadable(goal.wanted, in: contents, of: uid)
         if let backup = contents.backup(goal.wanted.backup ?? "", of: uid) {
@@ -283,7 +284,7 @@ struct Restore: AsyncParsableCommand {
         }
         throw CommandFailure(
             .notFound,
-            "\(series.store.place) has no backup \(goal.wanted.backup ?? "") of \(directory.name)",
+            "\(series.place) has no backup \(goal.wanted.backup ?? "") of \(directory.name)",
             remedy: "see `etcd-operator backup list \(directory.name.argument)`"
         )
     }

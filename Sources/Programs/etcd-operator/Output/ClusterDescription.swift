@@ -136,6 +136,15 @@ struct ClusterDescription {
         if let next = backup.next {
             lines.append(inner.pair("Next", "\(Timestamp(seconds: next.seconds))"))
         }
+        if let secondary = backup.secondary {
+            var text = "\(secondary.store), \(counted(secondary.count, "backup"))"
+            if let last = secondary.last { text += ", latest \(last)" }
+            if let since = secondary.behindSince {
+                text += "; behind since \(Timestamp(seconds: since.seconds))"
+            }
+            if let message = secondary.message { text += "; failing: \(message)" }
+            lines.append(inner.pair("Secondary", text))
+        }
         if let underWay = backup.underWay { lines.append(inner.pair("In progress", underWay)) }
         if let message = backup.message { lines.append(inner.pair("Message", message)) }
         return layout.section("Backups", lines.joined())

@@ -1,0 +1,61 @@
+/// Finds segments that a store lists but does not return, for example because their permissions or
+/// the store's encryption key have changed.
+package struct SegmentCheck: Sendable {
+    /// `Contents.unreadableDeltas` of an earlier check.
+    private let known: [String: String]
+    private let reads: Bool
+
+    /// The newest so many segments are read, and as many random older ones. A day has thousands.
+    private static let sampleSize = 50
+    /// Limits the state file and the output.
+    private static let maxReported = 20
+
+    /// - Parameter reads: False to only apply `known`.
+    package init(known: [String: String]? = nil, reads: Bool) {
+        self.known = known ?? [:]
+        self.reads = reads
+    }
+
+    /// Moves unreadable segments to `damagedDeltas`, where they count as a gap.
+    func apply(
+        to contents: inout BackupSeries.Contents,
+        of series: BackupSeries
+    ) throws(StoreError) {
+        if known.isEmpty, !reads { return }
+        func location(_ segment: DeltaObject) -> String {
+            "\(series.store.place)/\(series.name(of: segment))"
+        }
+        var candidates = contents.deltas.filter { known[location($0)] != nil }
+        if reads, let latest = contents.backup("latest") {
+            let needed = contents.deltas(after: latest).filter { known[location($0)] == nil }
+            candidates += needed.suffix(Self.sampleSize)
+            candidates += needed.dropLast(Self.sampleSize).shuffled().prefix(Self.sampleSize)
+        }
+        var found: Set<DeltaObject> = []
+        for segment in candidates where found.count < Self.maxReported {
+            let problem = reads ? try problem(of: segment, in: series) : known[location(segment)]
+            guard let problem else { continue }
+            contents.unreadableDeltas[location(segment)] = problem
+            contents.damagedDeltas.append(segment)
+            found.insert(segment)
+        }
+        contents.deltas.removeAll(where: found.contains)
+    }
+
+    private func problem(
+        of segment: DeltaObject,
+        in series: BackupSeries
+    ) throws(StoreError) -> String? {
+        do throws(StoreError) {
+            try series.store.read(series.name(of: segment)) { _ in false }
+            return nil
+        } catch {
+            // These errors concern the whole store, not one object.
+            if error.kind == .unavailable || error.kind == .misconfigured { throw error }
+            // It was pruned after the listing.
+            if error.kind == .notFound { return nil }
+            let revisions = "revisions \(segment.first) to \(segment.last)"
+            return "the segment with \(revisions) cannot be read: \(error)"
+        }
+    }
+}

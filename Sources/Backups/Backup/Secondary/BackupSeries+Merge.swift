@@ -1,0 +1,94 @@
+import ClusterAPI
+
+extension BackupSeries {
+    /// Combines the listings of two stores: an object is usable if either has a usable copy.
+    ///
+    /// - Parameter lost: Backups that should exist, and that neither store has.
+    package func merge(_ listings: [StoreListing], lost: [Backup]) -> Contents {
+        var merged = Contents()
+        var all: [Contents] = []
+        for (copy, listing) in zip(copies, listings) {
+            switch listing {
+            case .success(let own): all.append(own)
+            case .failure(let failure):
+                merged.outage = Contents.Outage(place: copy.store.place, failure: failure)
+            }
+        }
+        merged.mergeBackups(of: all)
+        merged.mergeSegments(of: all)
+        for own in all {
+            merged.epochs.merge(own.epochs) { max($0, $1) }
+            merged.lineages.formUnion(own.lineages)
+        }
+        merged.newest = all.compactMap(\.newest).max()
+        merged.found = all.compactMap(\.found).max()
+        merged.report(lost: lost)
+        if hasKey { merged.distrustUnsealed() }
+        let trusted = Set(merged.deltas.map(\.path))
+        merged.listings = listings.map { listing in
+            listing.map { [merged] contents in
+                var own = contents
+                own.report(lost: merged.lost)
+                own.unsealed = merged.unsealed
+                own.deltas.removeAll { !trusted.contains($0.path) }
+                return own
+            }
+        }
+        return merged
+    }
+}
+
+extension BackupSeries.Contents {
+    /// One of two stores could not be listed.
+    package struct Outage: Hashable, Sendable, CustomStringConvertible {
+        package let place: String
+        package let failure: StoreError
+
+        /// For the source of a restore.
+        package var caveat: String {
+            "backup store \(place) is unreachable and may hold newer data"
+        }
+
+        package var description: String { "\(caveat): \(failure)" }
+    }
+
+    /// The names of all backups that have a manifest, usable or not, and of lost ones.
+    var names: Set<String> { Set((backups + damaged).map(\.name)).union(problems.keys) }
+
+    fileprivate mutating func mergeBackups(of all: [Self]) {
+        var usable: Set<String> = []
+        backups = all.flatMap(\.backups).filter { usable.insert($0.name).inserted }
+        backups.sort { ($0.time, $0.name) < ($1.time, $1.name) }
+        var seen = usable
+        damaged = all.flatMap(\.damaged).filter { seen.insert($0.name).inserted }
+        seen = usable
+        unreadable = all.flatMap(\.unreadable).filter { seen.insert($0.name).inserted }
+        // Each store has its own retention, so a backup counts while either keeps it.
+        let kept = Set(all.flatMap(\.kept).map(\.name))
+        for own in all {
+            deleted.merge(own.deleted.filter { !kept.contains($0.key) }) { max($0, $1) }
+            problems.merge(own.problems.filter { !usable.contains($0.key) }) { first, _ in first }
+        }
+    }
+
+    fileprivate mutating func mergeSegments(of all: [Self]) {
+        var seen: Set<String> = []
+        deltas = all.flatMap(\.deltas).filter { seen.insert($0.path).inserted }
+        deltas.sort { ($0.lineage, $0.first, $0.last) < ($1.lineage, $1.first, $1.last) }
+        damagedDeltas = all.flatMap(\.damagedDeltas).filter { seen.insert($0.path).inserted }
+        for own in all { unreadableDeltas.merge(own.unreadableDeltas) { first, _ in first } }
+    }
+
+    /// Also keeps the data of the lost backups from being pruned as an unfinished upload.
+    fileprivate mutating func report(lost backups: [Backup]) {
+        lost = backups
+        for backup in backups { problems[backup.name] = BackupSeries.lostManifest }
+        let objects = Set(backups.map(\.objectName))
+        unfinished.removeAll { objects.contains($0.name) }
+    }
+}
+
+extension DeltaObject {
+    /// Identifies the segment among those of one cluster.
+    package var path: String { "\(lineage)/\(fileName)" }
+}

@@ -1,0 +1,108 @@
+import Backup
+import ClusterAPI
+import Controller
+import DiskIO
+import Planning
+import SystemClock
+
+/// Copies to each of two stores what only the other has. The caller holds the backup lock.
+struct CatchUp {
+    let record: ClusterRecord
+    let directory: BackupDirectory
+    let series: BackupSeries
+    let contents: BackupSeries.Contents
+
+    /// No backup can start meanwhile, so a long backlog is copied in several runs.
+    private static let timeLimit = Duration.seconds(300)
+    /// One bad object must not block the others, but a full store rejects them all.
+    private static let maxFailures = 5
+
+    /// Records what is left, and any failure, in `memory`.
+    func run(_ memory: inout BackupMemory) {
+        var targets = WriteSet(series, listed: contents)
+        do throws(StoreError) {
+            guard let fence = memory.fence else {
+                throw StoreError(
+                    .other,
+                    "nothing is copied before this operator has taken a backup",
+                    remedy: "run `etcd-operator backup create \(record.cluster.argument)`"
+                )
+            }
+            try memory.claim(fence, in: &targets, series, contents)
+        } catch {
+            for index in targets.indices
+            where memory.fence != nil || memory.stores?[index].seen.behindSince != nil {
+                memory.stores?[index].seen.failure = error.description
+            }
+            memory.note(targets)
+            return
+        }
+        memory.note(targets)
+        for index in targets.indices {
+            guard let backlog = contents.backlog(of: index, record) else { continue }
+            copy(backlog, to: index, &memory)
+        }
+    }
+
+    private func copy(_ backlog: Backlog, to index: Int, _ memory: inout BackupMemory) {
+        guard var seen = memory.stores?[index].seen else { return }
+        let deadline = monotonicNow() + Self.timeLimit
+        var left: [Backlog.Item] = []
+        var failures: [StoreError] = []
+        for item in backlog.items {
+            let isHopeless = failures.count >= Self.maxFailures
+            if isHopeless || failures.last?.kind == .unavailable || monotonicNow() >= deadline {
+                left.append(item)
+                continue
+            }
+            do throws(StoreError) {
+                try copy(item, to: index)
+                guard case .backup(let backup) = item else { continue }
+                seen.count += 1
+                if backup.time > seen.last?.time ?? Timestamp(seconds: 0) {
+                    seen.last = BackupObservation.Summary(backup)
+                }
+            } catch {
+                left.append(item)
+                failures.append(error)
+            }
+        }
+        seen.behindSince = left.map(\.time).min()
+        seen.failure = failures.first.map { "cannot copy from the other store: \($0)" }
+        memory.stores?[index].seen = seen
+    }
+
+    private func copy(_ item: Backlog.Item, to index: Int) throws(StoreError) {
+        let (target, source) = (series.copies[index], series.copies[1 - index])
+        let own = try contents.listings[index].get()
+        let place = target.store.place
+        switch item {
+        case .segment(let segment):
+            directory.tell("copying delta log segments to \(place)")
+            try target.copy(segment, from: source, into: own, try keyRing())
+        case .backup(let backup):
+            directory.tell("copying \(backup.name) to \(place)")
+            let (disk, path) = (directory.disk, directory.spool + "/copy.object")
+            let spool = try target.store.onDisk { () throws(DiskError) in
+                try disk.createDirectory(directory.spool)
+                try disk.removeAll(path)
+                try disk.checkRoom(for: backup.object.size, to: "stage a copy in", directory.spool)
+                return try disk.open(path, .create)
+            }
+            defer {
+                spool.close()
+                // The next backup empties the spool anyway.
+                try? disk.remove(path)
+            }
+            try target.copy(backup, from: source, into: own, through: spool)
+        }
+    }
+
+    private func keyRing() throws(StoreError) -> KeyRing {
+        do throws(OperatorError) {
+            return try record.accepted.spec.backup.keyRing()
+        } catch {
+            throw StoreError(.misconfigured, error.description)
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import Backup
+import ClusterAPI
+import Controller
+import Machine
+import SystemClock
+
+extension ClusterSpec.Backup.Store {
+    /// The location, which also identifies the store in state files; nil if there is no store.
+    var place: String? {
+        func place(_ root: String, _ prefix: String?, _ endpoint: String?) -> String {
+            let path = prefix.map { "/\($0)" } ?? ""
+            // A bucket of the same name at another endpoint has other backups.
+            let host = endpoint.map { " at \(withoutTrailingSlashes($0))" } ?? ""
+            return root + path + host
+        }
+        if let folder { return folder }
+        if let s3 { return place("s3://\(s3.bucket)", s3.prefix, s3.endpoint) }
+        if let azure {
+            let root = "azure://\(azure.account)/\(azure.container)"
+            return place(root, azure.prefix, azure.endpoint)
+        }
+        return gcs.map { place("gs://\($0.bucket)", $0.prefix, $0.endpoint) }
+    }
+
+    func open(for cluster: ClusterName) throws(OperatorError) -> any ObjectStore {
+        if let folder {
+            // An empty mount point would look like an empty store.
+            if let point = MountTable().missing(for: folder) {
+                throw OperatorError(
+                    .store,
+                    "nothing is mounted at \(point)",
+                    at: folder,
+                    remedy: "mount the backup volume"
+                )
+            }
+            return try storing { () throws(StoreError) in try FolderStore(folder) }
+        }
+        if let s3 { return try open(s3) }
+        throw OperatorError(
+            .notFound,
+            "\(cluster.argument) has no backup store",
+            remedy: "set spec.backup.store in its spec file"
+        )
+    }
+
+    /// Opens the store as one of two.
+    func timed(for cluster: ClusterName, timeout: Duration?) -> any ObjectStore {
+        // HTTP requests have their own timeouts, and listing a large bucket takes many of them.
+        let limit = timeout ?? .seconds(folder == nil ? 3600 : 300)
+        return TimedStore(place: place ?? "", timeout: limit) { () throws(StoreError) in
+            do throws(OperatorError) {
+                return try open(for: cluster)
+            } catch {
+                throw StoreError(.misconfigured, error.description)
+            }
+        }
+    }
+
+    private func open(_ s3: ClusterSpec.Backup.S3) throws(OperatorError) -> S3Store {
+        if let file = s3.credentialsFile { try checkSecret(file) }
+        var configuration = S3Store.Configuration(
+            bucket: s3.bucket,
+            prefix: (s3.prefix ?? "").split(separator: "/").joined(separator: "/"),
+            region: s3.region,
+            endpoint: s3.endpoint
+        )
+        configuration.isVirtualHost = s3.addressing == .virtualHost
+        configuration.trustedCertificates = s3.caFile
+        configuration.serverSideEncryption = s3.serverSideEncryption
+        configuration.kmsKeyID = s3.kmsKeyID
+        let credentials = S3Credentials(
+            file: s3.credentialsFile,
+            profile: s3.profile,
+            variable: { environment($0) },
+            now: wallNow
+        )
+        return S3Store(configuration, credentials)
+    }
+}
