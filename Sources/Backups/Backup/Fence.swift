@@ -127,8 +127,8 @@ extension BackupSeries {
         return try marker(of: writer.epoch + 1, writer.lineage) == .missing
     }
 
-    /// Like `admits`, for one of two stores. A store that lacks the epoch is new, was emptied or was
-    /// away, and accepts nothing before `claim`.
+    /// Like `admits`, for one of two stores. A store that lacks the epoch is new, was emptied or
+    /// was away, and accepts nothing before `claim`.
     package func admitsAsOneOfTwo(_ writer: Fence) throws(StoreError) -> Bool {
         if try marker(of: writer.epoch, writer.lineage) == .missing,
             try contents().epochs[writer.lineage] ?? 0 < writer.epoch

@@ -254,7 +254,7 @@ package struct BackupJob: Sendable {
         return backup
     }
 
-    /// Applies each store's retention. The backup is already stored, so a failure is only a warning.
+    /// Applies each store's retention. The backup is already stored, so a failure only warns.
     private func prune(
         _ series: BackupSeries,
         _ targets: WriteSet,

@@ -36,6 +36,14 @@ extension ClusterSpec.Backup.Store {
             return try storing { () throws(StoreError) in try FolderStore(folder) }
         }
         if let s3 { return try open(s3) }
+        if let azure {
+            if let file = azure.credentialsFile { try checkSecret(file) }
+            return AzureStore(azure, variable: { environment($0) }, now: wallNow)
+        }
+        if let gcs {
+            if let file = gcs.credentialsFile { try checkSecret(file) }
+            return GCSStore(gcs, variable: { environment($0) }, now: wallNow)
+        }
         throw OperatorError(
             .notFound,
             "\(cluster.argument) has no backup store",

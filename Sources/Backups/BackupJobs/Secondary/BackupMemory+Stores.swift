@@ -40,7 +40,7 @@ extension BackupMemory {
         return next
     }
 
-    /// Records what each of two stores holds and lacks. An unreachable store keeps its last figures.
+    /// Records what each of two stores holds and lacks. An unreachable one keeps its figures.
     mutating func survey(_ contents: BackupSeries.Contents, of record: ClusterRecord) {
         for (index, listing) in contents.listings.enumerated() {
             guard var seen = stores?[index].seen else { continue }
