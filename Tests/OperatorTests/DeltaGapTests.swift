@@ -139,7 +139,7 @@ import Testing
         var problems: [String: String]
     }
 
-    private struct FakeSnapshots: SnapshotTools {
+    struct FakeSnapshots: SnapshotTools {
         let disk: MemoryDisk
 
         func facts(of path: String) async throws(OperatorError) -> SnapshotFacts {

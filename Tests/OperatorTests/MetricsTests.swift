@@ -27,6 +27,9 @@ import Testing
             to: .init(revision: 9, time: saved)
         )
         backup.drill = BackupStatus.Drill(time: saved, message: "", seconds: 3)
+        backup.secondary = BackupStatus.Secondary(store: "/offsite")
+        backup.secondary?.time = Timestamp(seconds: 30)
+        backup.secondary?.behindSince = Timestamp(seconds: 40)
         status.backup = backup
         cluster.status = status
         return cluster
@@ -48,6 +51,8 @@ import Testing
             "etcd_operator_member_healthy{\(owner),member=\"orders-0\"} 0",
             // By what was saved last, whatever that is.
             "etcd_operator_backup_lag_seconds{\(owner)} 12",
+            "etcd_operator_backup_secondary_healthy{\(owner)} 0",
+            "etcd_operator_backup_secondary_last_success_timestamp_seconds{\(owner)} 30",
             "etcd_operator_recoverable_from_revision{\(owner)} 5",
             "etcd_operator_recoverable_to_revision{\(owner)} 9",
             "etcd_operator_restore_drill_passed{\(owner)} 1",
