@@ -14,6 +14,11 @@ import Testing
                 "spec": {"backup": {"store": {"pvc": {"claimName": "backups"}}},
                 "restore": {"id": "old", "from": {"backup": "latest"}, "to": {"revision": 5}}}}' ;;
         *" get etcdclusters.etcd-operator.dev/leaky "*) cat "$0.cluster" ;;
+        *"get pods --all-namespaces "*)
+            echo '{"items": [{"spec": {"containers":
+                [{"env": [{"name": "MEMBER_IMAGE", "value": "operator:2"}]}]}}]}' ;;
+        *"get etcdclusters.etcd-operator.dev --all-namespaces --selector=wave=1 "*)
+            echo '{"items": [{"metadata": {"name": "db", "namespace": "shop"}}]}' ;;
         *" get pods --selector"*) echo '{"items": [{"metadata": {"name": "leaky-0"}}]}' ;;
         *" logs leaky-0 "*) cat "$0.pod" ;;
         *" --output=json") echo forbidden >&2; exit 1 ;;
@@ -122,6 +127,29 @@ import Testing
                 "example.com/a.db", "took too long", #""term":"7""#, "started the member", "TOKEN",
             ] {
                 #expect(content.contains(kept))
+            }
+        }
+    }
+
+    @Test func `a fleet upgrade reads each cluster in its namespace, and checks its options`()
+        async throws
+    {
+        try await withPlugin { _, run in
+            var (text, calls) = try await run("rollout restart -A -l wave=1", 0)
+            #expect(text.hasPrefix("Members should run operator:2\nshop/db is skipped: "))
+            #expect(calls.contains("--namespace=shop get configmaps/db-record "))
+            #expect(!calls.contains(" patch "))
+
+            (text, calls) = try await run("rollout restart -l wave=2 --operator-image a", 3)
+            #expect(text.contains("no clusters match") && !calls.contains("get pods"))
+
+            for line in [
+                "restart", "status", "status --all", "restart db --all", "restart db -A",
+                "restart db --max-parallel 2", "restart db --timeout 1m", "restart --all -l a",
+                "restart --all --max-parallel 0", "restart --all --timeout 0s",
+            ] {
+                (text, calls) = try await run("rollout \(line)", 2)
+                #expect(calls.isEmpty)
             }
         }
     }

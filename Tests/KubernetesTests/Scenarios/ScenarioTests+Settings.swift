@@ -35,6 +35,10 @@ extension ScenarioTests {
                     try await namespace.get("service/quickstart", "{.spec.type}") == "ClusterIP"
                 )
             }
+            try await cluster.step("a fleet upgrade of other clusters halts at the first") {
+                try await namespace.createFleet()
+                try await namespace.checkFleetUpgradeHalts()
+            }
             try #require(try await cluster.pods() == pods)
         }
     }

@@ -18,6 +18,7 @@ extension ScenarioTests {
         ) { cluster in
             let kept = try await cluster.backUpToClaim()
             let before = try await cluster.pods()
+            try await cluster.namespace.createFleet()
             try await cluster.step("helm upgrade") {
                 try await upgradeOperator(cluster, to: new)
                 try await pollKubernetes("the work Pod has the new image") {
@@ -25,6 +26,13 @@ extension ScenarioTests {
                 }
                 let after = try await cluster.pods()
                 try #require(after == before)
+            }
+            try await cluster.step("upgrade two other clusters by label") {
+                try await cluster.namespace.awaitFleet()
+                let command = "rollout restart -l wave=1 --timeout=2m"
+                try await cluster.plugin(command, prints: "2 upgraded")
+                try await cluster.plugin(command, prints: "2 already current")
+                try await cluster.namespace.kubectl("delete", "etcdclusters", "-l", "wave=1")
             }
             try await cluster.step("delete the leader's Pod") { try await deleteLeader(cluster) }
             try await cluster.step("delete a PVC and its Pod") {

@@ -27,7 +27,7 @@ struct ServedCluster {
         self.kubectl = kubectl
     }
 
-    private init(object: Object, _ kubectl: Kubectl) {
+    init(object: Object, _ kubectl: Kubectl) {
         self.object = object
         self.kubectl = kubectl
     }
@@ -166,13 +166,15 @@ struct ServedCluster {
 
     /// Merges `spec` into the cluster's, or prints a patch that Kustomize and kubectl accept.
     ///
-    /// - Parameter outcome: Follows the cluster's name in the confirmation.
-    func patch(spec: Object, dryRun: Bool, outcome: String) throws {
+    /// - Parameters:
+    ///   - outcome: Follows the cluster's name in the confirmation.
+    ///   - label: Replaces that name.
+    func patch(spec: Object, dryRun: Bool, outcome: String, shownAs label: String? = nil) throws {
         guard dryRun else {
             let patch: Object = ["spec": spec]
             let target = "\(Self.kind)/\(object.name)"
             _ = try kubectl.object(["patch", target, "--type=merge", "--patch=\(patch.json)"])
-            Terminal.standardOutput.write("\(name.name) \(outcome)\n")
+            Terminal.standardOutput.write("\(label ?? name.name) \(outcome)\n")
             return
         }
         var patch = Object.null
