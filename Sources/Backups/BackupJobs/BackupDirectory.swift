@@ -362,7 +362,10 @@ extension ClusterDirectory {
 
     /// What is known of the backups, and when the next one is due; nil where the spec names no
     /// store.
-    package func observedBackups(_ spec: ClusterSpec.Backup) -> BackupObservation? {
+    package func observedBackups(
+        _ spec: ClusterSpec.Backup,
+        spread: ScheduleSpread = ScheduleSpread(offset: nil)
+    ) -> BackupObservation? {
         guard let place = spec.place else { return nil }
         let memory = backups.memory().forStores(of: spec)
         var seen = BackupObservation(store: place)
@@ -387,13 +390,13 @@ extension ClusterDirectory {
         }
         if let schedule = spec.schedule, let last = seen.last {
             let offset = schedule.offsets(defaultZone: spec.timeZone)
-            seen.next = schedule.next(after: last.time, offset: offset)
-            seen.afterNext = seen.next.flatMap { schedule.next(after: $0, offset: offset) }
+            seen.next = spread.next(schedule, after: last.time, zone: offset)
+            seen.afterNext = seen.next.flatMap { spread.next(schedule, after: $0, zone: offset) }
         }
         seen.drill = backups.drill
         if let schedule = spec.drillSchedule, let drill = seen.drill {
             let offset = schedule.offsets(defaultZone: spec.timeZone)
-            seen.nextDrill = schedule.next(after: drill.time, offset: offset)
+            seen.nextDrill = spread.next(schedule, after: drill.time, zone: offset)
         }
         seen.drilling = backups.drillPlace.underWay()
         seen.tried = memory.tried

@@ -70,7 +70,8 @@ package final class WorkAgent: Sendable {
         }
         // Results are read before the files, so that a report with a result has its effects.
         var report = jobs.report()
-        try volume.describe(mounts.localSpec.backup, in: &report)
+        let spread = ScheduleSpread(offset: request.record.scheduleOffset)
+        try volume.describe(mounts.localSpec.backup, spread: spread, in: &report)
         do throws(OperatorError) {
             let failures = try prepareJobs() + state.withLock { $0.claimFailures }
             report.backups?.warnings += failures.map(\.description)

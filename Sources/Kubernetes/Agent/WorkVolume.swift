@@ -46,7 +46,9 @@ struct WorkVolume: Sendable {
     }
 
     /// Adds what the jobs have recorded.
-    func describe(_ spec: ClusterSpec.Backup, in report: inout WorkReport) throws(OperatorError) {
+    func describe(_ spec: ClusterSpec.Backup, spread: ScheduleSpread, in report: inout WorkReport)
+        throws(OperatorError)
+    {
         // A fetch records its result before it releases its lock.
         report.fetchProgress = directory.restorePlace.underWay()
         report.prepared = directory.preparedRestore()
@@ -55,7 +57,7 @@ struct WorkVolume: Sendable {
             report.preparedBytes = try onDisk { () throws(DiskError) in try disk.status(path)?.size
             }
         }
-        report.backups = directory.observedBackups(spec)
+        report.backups = directory.observedBackups(spec, spread: spread)
         report.lastBackup = directory.backups.last
         report.pruneWarning = directory.backups.pruneWarning
         report.lastDrill = directory.backups.drill

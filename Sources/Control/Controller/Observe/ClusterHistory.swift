@@ -111,7 +111,7 @@ package struct ClusterHistory {
             let times = ids.map { ($0, unmanagedSince[$0] ?? now) }
             unmanagedSince = Dictionary(uniqueKeysWithValues: times)
         }
-        updateDefragmentDue(seen)
+        updateDefragmentDue(seen, ScheduleSpread(offset: record.scheduleOffset))
         leaders.update(seen, record)
 
         let view = ClusterView(record, seen)
@@ -124,7 +124,7 @@ package struct ClusterHistory {
     }
 
     /// Members are selected at the scheduled time; one that grows later waits for the next.
-    private mutating func updateDefragmentDue(_ seen: Observation) {
+    private mutating func updateDefragmentDue(_ seen: Observation, _ spread: ScheduleSpread) {
         let defragment = seen.spec.maintenance.defragment
         let fragmented = seen.members.filter { defragment.isWorthwhile(for: $0.probe) }.map(\.name)
         var since = scheduledUntil ?? seen.now.wall
@@ -133,7 +133,12 @@ package struct ClusterHistory {
         if since.seconds - seen.now.wall.seconds > 86_400 { since = seen.now.wall }
         scheduledUntil = max(since, seen.now.wall)
         if let schedule = defragment.schedule,
-            schedule.isDue(after: since, until: seen.now.wall, offset: clocks.utcOffsets(schedule))
+            spread.isDue(
+                schedule,
+                after: since,
+                until: seen.now.wall,
+                zone: clocks.utcOffsets(schedule)
+            )
         {
             defragmentDue = Set(fragmented)
         } else {

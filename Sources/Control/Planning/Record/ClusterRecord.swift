@@ -78,6 +78,9 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     /// Which defaults the cluster's Pods and PVCs have. Nil outside Kubernetes, and for a cluster
     /// from before there were versions.
     package var objectDefaults: Int?
+    /// See `ScheduleSpread`. Nil for a cluster from before this field, which keeps exact times, and
+    /// outside Kubernetes, where `Fleet` limits how many jobs run at once.
+    package var scheduleOffset: Int64?
     /// The last accepted resource, complete with its defaults.
     @Shared package var accepted: EtcdCluster
     /// The resource that the members were configured from, apart from changes by a rollout in
@@ -98,7 +101,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         case unmanagedVoters = "strangers"
         case recovery, restores, lastDataLoss, predecessors, rollout, defaults, accepted, applied
         case retiringTLS, source, sourceFolder, reservedSeed, replaced, objectDefaults, adoption
-        case users, isStandby
+        case users, isStandby, scheduleOffset
     }
 
     /// A member's address and its pair of ports within a block. A removed member frees its slot,
@@ -246,7 +249,10 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         members = []
         latchDefaults()
         place(in: slots)
-        if isOnKubernetes { objectDefaults = 1 }
+        if isOnKubernetes {
+            objectDefaults = 1
+            scheduleOffset = ScheduleSpread.offset(forUID: uid)
+        }
     }
 
     /// Sets the desired state. A deletion can be cancelled until all files have been moved.
