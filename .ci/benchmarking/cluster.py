@@ -6,7 +6,7 @@ import shutil
 import socket
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -29,6 +29,9 @@ class Setup:
     tls: bool
     benchmark: Path
     etcdctl: Path
+    quota: int = 8 << 30
+    # Seconds that a member may take to respond, and half of it to start.
+    timeout: float = 60
 
     @property
     def certificate(self) -> Path | None:
@@ -68,7 +71,7 @@ class Member:
     log: Path
 
     def connect(self) -> Connection:
-        return Connection(self.port, self.setup.certificate)
+        return Connection(self.port, self.setup.certificate, self.setup.timeout)
 
     def call(self, method: str, request: bytes) -> bytes:
         with self.connect() as connection:
@@ -110,7 +113,8 @@ class Cluster:
                 raise Failed(f"the member on port {member.port} exited with {code}:\n{log}")
 
     def wait_for_leader(self) -> None:
-        deadline = time.monotonic() + 30
+        limit = self.setup.timeout / 2
+        deadline = time.monotonic() + limit
         while True:
             self.check_running()
             try:
@@ -119,7 +123,7 @@ class Cluster:
                 return
             except (OSError, Failed) as error:
                 if time.monotonic() > deadline:
-                    raise Failed(f"the cluster did not serve within 30 s: {error}") from error
+                    raise Failed(f"the cluster did not serve in {limit:g} s: {error}") from error
                 time.sleep(0.05)
 
     def catch_up(self) -> None:
@@ -159,6 +163,10 @@ class Cluster:
         return sum(member.anonymous_bytes() for member in self.members) / len(self.members)
 
 
+def data_directory(setup: Setup, port: int) -> Path:
+    return setup.scratch / "cluster" / f"m{port}.etcd"
+
+
 def member_flags(setup: Setup, ports: range, port: int) -> list[str]:
     peers = ",".join(f"m{other}={setup.url(other + 1)}" for other in ports)
     flags = {
@@ -170,7 +178,7 @@ def member_flags(setup: Setup, ports: range, port: int) -> list[str]:
         # On a TLS port that also serves HTTP, etcd uses a much slower gRPC server.
         "listen-client-http-urls": setup.url(port + 2),
         "initial-cluster": peers,
-        "quota-backend-bytes": str(8 << 30),
+        "quota-backend-bytes": str(setup.quota),
         # The default of etcd 3.6. That of 3.5 keeps ten times as many entries in memory.
         "snapshot-count": "10000",
         "log-level": "error",
@@ -182,9 +190,27 @@ def member_flags(setup: Setup, ports: range, port: int) -> list[str]:
     return [f"--{name}={value}" for name, value in flags.items()]
 
 
+def launch(setup: Setup, binary: Path, ports: range, port: int, *flags: str) -> Member:
+    log = setup.scratch / "cluster" / f"{port}.log"
+    with log.open("ab") as output:
+        process = subprocess.Popen(
+            [binary, *member_flags(setup, ports, port), *flags],
+            cwd=log.parent,
+            env=ENVIRONMENT,
+            stdout=output,
+            stderr=output,
+        )
+    return Member(setup, port, process, log)
+
+
 @contextlib.contextmanager
-def running(setup: Setup, binary: Path, size: int) -> Iterator[Cluster]:
-    """A new cluster, whose processes and data are gone afterwards."""
+def running(
+    setup: Setup, binary: Path, size: int, prepare: Callable[[range, int], None] | None = None
+) -> Iterator[Cluster]:
+    """A new cluster, whose processes and data are gone afterwards.
+
+    `prepare` gets all client ports and that of one member, and creates the member's data.
+    """
     ports = range(setup.first_port, setup.first_port + PORTS_PER_MEMBER * size, PORTS_PER_MEMBER)
     # Otherwise the load could go to another server that listens there.
     for port in range(ports.start, ports.stop):
@@ -196,17 +222,11 @@ def running(setup: Setup, binary: Path, size: int) -> Iterator[Cluster]:
     directory.mkdir()
     cluster = Cluster(setup)
     try:
+        if prepare:
+            for port in ports:
+                prepare(ports, port)
         for port in ports:
-            log = directory / f"{port}.log"
-            with log.open("wb") as output:
-                process = subprocess.Popen(
-                    [binary, *member_flags(setup, ports, port)],
-                    cwd=directory,
-                    env=ENVIRONMENT,
-                    stdout=output,
-                    stderr=output,
-                )
-            cluster.members.append(Member(setup, port, process, log))
+            cluster.members.append(launch(setup, binary, ports, port))
         cluster.wait_for_leader()
         yield cluster
     finally:

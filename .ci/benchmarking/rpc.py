@@ -73,8 +73,8 @@ class Connection:
     Response headers are not decoded: a call has failed if it ends without a message.
     """
 
-    def __init__(self, port: int, authority: Path | None) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
+    def __init__(self, port: int, authority: Path | None, timeout: float = 60) -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if authority:
             context = ssl.create_default_context(cafile=authority)
@@ -85,7 +85,8 @@ class Connection:
         self.methods: dict[int, str] = {}
         self.received: defaultdict[int, bytearray] = defaultdict(bytearray)
         self.ended: set[int] = set()
-        self.unacknowledged = 0
+        # Bytes received since the last window update, by stream. 0 is the connection.
+        self.unacknowledged: defaultdict[int, int] = defaultdict(int)
         # Bytes that may be sent on a stream, beyond its initial window. 0 is the connection.
         self.credit: defaultdict[int, int] = defaultdict(int)
         self.stream_window = DEFAULT_WINDOW
@@ -112,13 +113,13 @@ class Connection:
         texts = [bytes([len(text)]) + text.encode() for text in headers]
         block = b"".join(b"\0" + name + value for name, value in zip(texts[::2], texts[1::2]))
         self._write(HEADERS, END_HEADERS, stream, block)
-        rest = framed(request)
+        rest = memoryview(framed(request))
         while rest and stream not in self.ended:
             room = min(DEFAULT_WINDOW + self.credit[0], self.stream_window + self.credit[stream])
             if room <= 0:
                 self._read_frame()
                 continue
-            part = rest[: min(room, MAX_FRAME)]
+            part = bytes(rest[: min(room, MAX_FRAME)])
             rest = rest[len(part) :]
             self.credit[0] -= len(part)
             self.credit[stream] -= len(part)
@@ -150,10 +151,11 @@ class Connection:
         payload = self._read(int.from_bytes(size))
         if kind == DATA:
             self.received[stream] += payload
-            self.unacknowledged += len(payload)
-            if self.unacknowledged > RECEIVE_WINDOW // 2:
-                self._write(WINDOW_UPDATE, 0, 0, struct.pack(">I", self.unacknowledged))
-                self.unacknowledged = 0
+            for window in (0, stream):
+                self.unacknowledged[window] += len(payload)
+                if self.unacknowledged[window] > RECEIVE_WINDOW // 2:
+                    increment = struct.pack(">I", self.unacknowledged.pop(window))
+                    self._write(WINDOW_UPDATE, 0, window, increment)
         elif kind == WINDOW_UPDATE:
             self.credit[stream] += int.from_bytes(payload)
         elif kind == SETTINGS and not flags & ACK:
