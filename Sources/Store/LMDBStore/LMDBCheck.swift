@@ -170,7 +170,8 @@ struct LMDBCheck: ~Copyable {
                 throw damage("page \(number) has too few entries (\(entries.count))")
             }
             if kind == Kind.branch {
-                open += entries.map { ($0.child, depth + 1) }
+                // The first child is read next: the kernel reads ahead, but never backwards.
+                open += entries.reversed().map { ($0.child, depth + 1) }
                 continue
             }
             // The lists take the place of the page in memory.
