@@ -1,5 +1,6 @@
 import ClusterAPI
 import Controller
+import Glibc
 import Machine
 import MachineOperator
 import Planning
@@ -158,6 +159,43 @@ import Testing
             memory.update(joining, at: .seconds(second))
         }
         #expect(told(memory).stalledSince == .seconds(50))
+    }
+
+    @Test func `only a start that works through data counts as loading`() {
+        var memory = MemberHistory()
+        func observe(_ mebibytes: Int64, at second: Int) -> Duration? {
+            var starting = member(.unreachable)
+            starting.processedBytes = mebibytes << 20
+            memory.update(starting, at: .seconds(second))
+            return told(memory).loadingAt
+        }
+        #expect(observe(100, at: 1) == nil)
+        #expect(observe(110, at: 2) == nil)
+        #expect(observe(120, at: 3) == .seconds(3))
+        #expect(observe(130, at: 4) == .seconds(3))
+        memory.update(member(.serving), at: .seconds(5))
+        #expect(observe(500, at: 6) == nil)
+        #expect(observe(900, at: 7) == nil)
+        memory.recordExit(exited(.signal(9), at: .seconds(8)))
+        #expect(observe(1, at: 9) == nil)
+        #expect(observe(17, at: 10) == .seconds(10))
+    }
+
+    @Test func `a running process has processed bytes, and a missing one has none`() throws {
+        let bytes = try #require(ProcFile.processedBytes(by: getpid()))
+        #expect(bytes > 1 << 20)
+        #expect(ProcFile.processedBytes(by: .max) == nil)
+    }
+
+    @Test func `a period without observations does not move the time of first serving`() {
+        var memory = MemberHistory()
+        memory.update(member(.serving), at: .seconds(1))
+        memory.resetTimers(at: .seconds(500))
+        memory.update(member(.serving), at: .seconds(500))
+        #expect(told(memory).servingSince == .seconds(500))
+        #expect(told(memory).firstServingAt == .seconds(1))
+        memory.update(member(.unreachable), at: .seconds(501))
+        #expect(told(memory).firstServingAt == nil)
     }
 
     @Test func `progress is a higher index, and silence is none`() {

@@ -84,6 +84,15 @@ import Testing
         #expect(plan(seen).steps == [.compareHashes])
     }
 
+    @Test func `a comparison that took minutes still lets a learner be promoted`() {
+        // The learner's trial began again when the comparison had ended.
+        var seen = joined
+        seen.comparisons = [comparison(6, [7, 7])]
+        #expect(plan(seen).steps == [.compareHashes])
+        seen.members[2].firstServingAt = seen.now.monotonic - .seconds(300)
+        #expect(plan(seen).steps == [.promote(member: "orders-2")])
+    }
+
     @Test func `a learner is promoted after three seconds, once it has caught up`() {
         func steps(healthyFor seconds: Int, applied: UInt64) -> [Step] {
             var seen = joined.verified

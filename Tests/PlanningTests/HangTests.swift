@@ -58,6 +58,30 @@ import Testing
         #expect(plan(seen).steps == [.restart(member: "orders-1")])
     }
 
+    private func loading(for seconds: Int64, idleFor idle: Int64, restarted: Bool) -> Observation {
+        Orders.healthy().hanging(1, for: .seconds(seconds), restarted: restarted).with(1) {
+            $0.loadingAt = Orders.now.monotonic - .seconds(idle)
+        }
+    }
+
+    @Test func `a member that is loading its data is neither restarted nor replaced`() {
+        #expect(plan(loading(for: 900, idleFor: 59, restarted: false)).steps.isEmpty)
+        #expect(plan(loading(for: 900, idleFor: 59, restarted: true)).steps.isEmpty)
+    }
+
+    @Test func `a member that has stopped loading its data is restarted, then replaced`() {
+        let first = loading(for: 900, idleFor: 60, restarted: false)
+        #expect(plan(first).steps == [.restart(member: "orders-1")])
+        let second = loading(for: 900, idleFor: 60, restarted: true)
+        #expect(plan(second.verified).steps.map(\.description) == ["mark orders-1 for removal"])
+    }
+
+    @Test func `a member that stays busy for an hour without serving is restarted`() {
+        #expect(plan(loading(for: 3659, idleFor: 0, restarted: false)).steps.isEmpty)
+        let looping = loading(for: 3660, idleFor: 0, restarted: false)
+        #expect(plan(looping).steps == [.restart(member: "orders-1")])
+    }
+
     @Test func `rule 16: what was asked to end is seen to its end`() {
         let seen = Orders.healthy().hanging(1, for: .seconds(2)).with(1) { $0.isStopping = true }
         #expect(plan(seen).steps == [.restart(member: "orders-1")])

@@ -138,14 +138,17 @@ package final class EtcdMembers: Members {
     ) async throws(MemberError) -> HashComparison.Answer {
         let client = isUnmanaged ? anonymousClient(url) : client(url)
         do throws(EtcdClientError) {
+            let status = try await client.status()
+            // Hashing reads the whole database and reports no progress, so allow for 16 MiB/s.
+            let timeout = TimeAmount.seconds(60 + min(max(status.dbSize >> 24, 0), 3600))
             // An idle cluster may be compacted at its newest revision. Requested by number, that
             // revision is gone (older etcd), or gets the hash cached at the compaction, which a
             // member that started later lacks. Revision 0 is the newest and is always computed.
-            if try await client.status().header.revision == revision {
-                let newest = try await client.hashKV(revision: 0, timeout: .minutes(1))
+            if status.header.revision == revision {
+                let newest = try await client.hashKV(revision: 0, timeout: timeout)
                 if newest.header.revision == revision { return .init(newest) }
             }
-            return .init(try await client.hashKV(revision: revision, timeout: .minutes(1)))
+            return .init(try await client.hashKV(revision: revision, timeout: timeout))
         } catch {
             throw MemberError(error)
         }

@@ -40,8 +40,7 @@ extension AgentClient: WorkConnection {
     ) async throws(OperatorError) -> OrderResult {
         let timeout: Duration =
             switch order {
-            case .transfer(.download): .seconds(1800)
-            case .readSnapshot, .keepSafetyBackup: .seconds(300)
+            case .transfer(.download), .readSnapshot, .keepSafetyBackup: .seconds(1800)
             default: .seconds(15)
             }
         let request = AgentRequest.ExecuteWork(order, to: recipient, uid: uid, serial: serial)

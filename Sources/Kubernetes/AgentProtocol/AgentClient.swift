@@ -75,7 +75,9 @@ package final class AgentClient: AgentConnection {
             switch order {
             case .salvage, .seed, .transfer(.download), .stageStandby, .promoteStandby:
                 .seconds(1800)
-            case .readSnapshot, .walEnd, .isAuthenticationEnabled: .seconds(120)
+            // It reads the whole database too.
+            case .readSnapshot: .seconds(1800)
+            case .walEnd, .isAuthenticationEnabled: .seconds(120)
             case .clusterVersion, .verifyWAL, .clearSeed, .clearRecoveryWork: .seconds(120)
             case .updateCopy, .replaceCertificates: .seconds(3)
             default: .seconds(15)

@@ -52,6 +52,9 @@ extension DirectoryVolumes {
         volume.lacksDatabase = isRunning && volume.state == .intact && files.lacksDatabase
         // A file may vanish during the walk; the next observation measures again.
         if isRunning, !member.isVoter { volume.received = try? directory.disk.size(of: files.data) }
+        if case .running(let id, _) = processes.process(using: files.data) {
+            volume.processedBytes = ProcFile.processedBytes(by: id)
+        }
         return volume
     }
 

@@ -88,7 +88,7 @@ extension ClusterWorker {
         if case .disarm = step { observer.history.forgetAlarms() }
         // The journal moves to the trash with the cluster, so this line is written first.
         if step == .discard { await reporter.journal(step, reason, result: "begun") }
-        if step.copiesData { watchdog.disarm() }
+        if step.scalesWithData { watchdog.disarm() }
         let isFirstStart = startsNewMember(step)
         let before = knownRecord
         var after = before
@@ -250,9 +250,10 @@ extension Step {
     }
 
     /// Blocks the reconcile for a time that grows with the database.
-    fileprivate var copiesData: Bool {
+    fileprivate var scalesWithData: Bool {
         switch self {
         case .salvage, .makeRoom, .buildSeed, .retireOld, .promoteStandby: true
+        case .compareHashes, .compact, .defragment: true
         default: false
         }
     }

@@ -164,6 +164,7 @@ final class ClusterObserver {
             observed.probe = Probe(.unknown)
             observed.lacksDatabase = volume.lacksDatabase
             observed.received = volume.received
+            observed.processedBytes = volume.processedBytes
         }
         addUnmarkedDamage(to: &observed)
         return observed

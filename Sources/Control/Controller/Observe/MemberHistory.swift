@@ -16,9 +16,13 @@ package struct MemberHistory {
     private var silentSince: Duration?
     private var unservedSince: Duration?
     private var servingSince: Duration?
+    private var firstServingAt: Duration?
     private var withoutFilesSince: Duration?
     /// The applied index, and the bytes received before anything is applied.
     private var progress: (index: UInt64, bytes: Int64, since: Duration)?
+    /// The process's count of bytes at `loadingAt`, or when it was first observed.
+    private var processedBytes: Int64?
+    private var loadingAt: Duration?
     /// The member was asked to exit because it is unresponsive.
     private var isRestarting = false
     /// The number of such restarts since it last served.
@@ -27,6 +31,9 @@ package struct MemberHistory {
     private var launch: LaunchRecord?
     /// The configurations that have failed since it last served.
     private var failedLaunches: [LaunchRecord] = []
+
+    /// Far more than the logs and heartbeats of a member that only waits.
+    private static let loadingStep: Int64 = 16 << 20
 
     package init() {}
 
@@ -50,6 +57,7 @@ package struct MemberHistory {
         failingSince = nil
         failures = 0
         silentSince = nil
+        (processedBytes, loadingAt) = (nil, nil)
         if isRestarting { failedRestarts += 1 }
         isRestarting = false
         if exit.cause == .stopped { stoppedAt = exit.at }
@@ -69,20 +77,35 @@ package struct MemberHistory {
             failedRestarts = 0
             stoppedAt = nil
             servingSince = servingSince ?? now
+            firstServingAt = firstServingAt ?? now
         } else {
             servingSince = nil
+            firstServingAt = nil
             unservedSince = unservedSince ?? now
             if member.isRunning {
                 failingSince = failingSince ?? now
                 failures += 1
             }
         }
+        updateLoading(member, at: now)
         withoutFilesSince = member.runsWithoutFiles ? withoutFilesSince ?? now : nil
         let reached = (member.probe.appliedIndex ?? 0, member.received ?? 0)
         // A member cannot stall before its first start.
         let hasStarted = member.isRunning || exits.last != nil
         if progress.map({ ($0.index, $0.bytes) < reached || !hasStarted }) ?? true {
             progress = (reached.0, reached.1, now)
+        }
+    }
+
+    /// Only a start counts: a member that hangs later may still append to its WAL.
+    private mutating func updateLoading(_ member: MemberObservation, at now: Duration) {
+        if hasServed {
+            (processedBytes, loadingAt) = (nil, nil)
+        } else if let bytes = member.processedBytes {
+            let before = min(processedBytes ?? bytes, bytes)
+            let hasAdvanced = bytes - before >= Self.loadingStep
+            processedBytes = hasAdvanced ? bytes : before
+            if hasAdvanced { loadingAt = now }
         }
     }
 
@@ -120,6 +143,8 @@ package struct MemberHistory {
         member.silentSince = silentSince
         member.unservedSince = unservedSince
         member.servingSince = servingSince
+        member.firstServingAt = firstServingAt
+        member.loadingAt = loadingAt
         member.hasServed = hasServed
         member.withoutFilesSince = withoutFilesSince
         member.stalledSince = progress?.since

@@ -24,7 +24,9 @@ struct DataCheck {
         case .addLearner(let name):
             (action, member, copies, notBefore) = ("adding \(name)", name, true, recent)
         case .promote(let name):
-            let copied = seen.member(name)?.servingSince ?? recent
+            // A long comparison is itself a period without observations, and must not void itself.
+            let learner = seen.member(name)
+            let copied: Duration = learner?.firstServingAt ?? learner?.servingSince ?? recent
             (action, member, copies) = ("promoting \(name)", name, true)
             notBefore = max(copied, recent)
         case .markForRemoval(let name, let departure):

@@ -24,6 +24,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var unservedSince: Duration?
     /// Since when it has served continuously, on the monotonic clock.
     package var servingSince: Duration?
+    /// Like `servingSince`, but a period without observations does not move it.
+    package var firstServingAt: Duration?
     /// The current process has served, as far as this operator has observed.
     package var hasServed: Bool
     /// Since when it has run without its files, on the monotonic clock.
@@ -33,6 +35,11 @@ package struct MemberObservation: Hashable, Sendable {
     package var received: Int64?
     /// Since when neither `received` nor the applied index has grown, on the monotonic clock.
     package var stalledSince: Duration?
+    /// The bytes that its process has read, written or paged in.
+    package var processedBytes: Int64?
+    /// When a process that has not served yet was last seen loading or receiving data, on the
+    /// monotonic clock.
+    package var loadingAt: Duration?
     /// Consecutive restarts for being unresponsive after which the member has not served.
     package var failedRestarts: Int
     /// When it exited on request, on the monotonic clock; nil if it has served since.
@@ -72,6 +79,15 @@ package struct MemberObservation: Hashable, Sendable {
     }
 
     package var hasFailedRestart: Bool { failedRestarts > 0 }
+
+    /// A process that stays busy for this long without serving may be in a loop.
+    private static let longestLoad = Duration.seconds(3600)
+
+    /// Since when it has failed its probes without making progress, on the monotonic clock.
+    var failingWithoutProgressSince: Duration? {
+        guard let failingSince, let loadingAt else { return failingSince }
+        return min(max(failingSince, loadingAt), failingSince + Self.longestLoad)
+    }
 }
 
 /// The state of a member's data directory (safety rule 5). Only `damaged` and `gone` mean data

@@ -121,7 +121,7 @@ private func health(of member: MemberObservation, _ seen: Observation) -> Member
         since = .zero
     }
     if seen.serving.contains(where: { $0.name == member.name }) { return .healthy }
-    let failing = seen.now.monotonic - (member.failingSince ?? since)
+    let failing = seen.now.monotonic - (member.failingWithoutProgressSince ?? since)
     if failing >= seen.spec.healing.unhealthyAfter { return .unhealthy }
     return member.hasServed ? .notServing : .starting
 }

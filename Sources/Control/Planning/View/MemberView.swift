@@ -17,7 +17,7 @@ package struct MemberView: Sendable {
         case healthy
         /// It runs and does not serve, but not for long enough to count as failed.
         case starting
-        /// It runs and has failed its probes for `spec.healing.unhealthyAfter`.
+        /// It runs and has failed its probes, without progress, for `spec.healing.unhealthyAfter`.
         case unresponsive
         /// It rejects the operator's credentials, and may well be serving clients.
         case denied
@@ -121,7 +121,9 @@ extension MemberView.Health {
             self = .healthy
         } else if member.probe.verdict == .denied {
             self = .denied
-        } else if let failing = member.failingSince, member.failures >= Self.minFailures {
+        } else if let failing = member.failingWithoutProgressSince,
+            member.failures >= Self.minFailures
+        {
             // No member can serve without a quorum, so the time counts from its return.
             let duration = seen.now.monotonic - max(failing, seen.quorumSince ?? failing)
             self = duration >= seen.spec.healing.unhealthyAfter ? .unresponsive : .starting

@@ -28,6 +28,29 @@ package enum ProcFile {
         read("/proc/\(process)/cmdline")
     }
 
+    /// Roughly how many bytes a process has read, written or paged in; nil if it is gone. Only its
+    /// growth is meaningful: it shows that the process works through data.
+    package static func processedBytes(by process: Int32) -> Int64? {
+        guard let line = text("/proc/\(process)/stat"), let close = line.lastIndex(of: ")") else {
+            return nil
+        }
+        // A mapped database that is in the page cache shows only as page faults.
+        let fields = line[line.index(after: close)...].split(separator: " ")
+        guard fields.count > 9, let minor = Int64(fields[7]), let major = Int64(fields[9]) else {
+            return nil
+        }
+        var total: Int64 = (minor + major) * 4096
+        // Some kernels have no I/O accounting.
+        for counter in (text("/proc/\(process)/io") ?? "").split(separator: "\n") {
+            let words = counter.split(separator: " ")
+            guard words.count == 2, ioCounters.contains(String(words[0])) else { continue }
+            total += Int64(words[1]) ?? 0
+        }
+        return total
+    }
+
+    private static let ioCounters: Set<String> = ["rchar:", "wchar:", "read_bytes:"]
+
     /// Best effort: errors, such as a lack of permission, are ignored.
     static func write(_ text: String, to path: String) {
         let descriptor = unsafe open(path, O_WRONLY | O_CLOEXEC)

@@ -70,16 +70,23 @@ package struct TemporaryMember: Sendable {
     }
 
     /// Waits until the member serves, and returns its revision. Returns nil if the process exits,
-    /// the wait times out or the task is canceled.
+    /// makes no progress for five minutes, has not served after an hour, or the task is canceled.
     package func revision(of process: ToolProcess) async -> Int64? {
         let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
-        let deadline = monotonicNow() + .seconds(300)
+        let limit = monotonicNow() + .seconds(3600)
+        var deadline = monotonicNow() + .seconds(300)
+        var processed: Int64 = 0
         var revision: Int64?
         while !process.hasEnded, monotonicNow() < deadline, !Task.isCancelled {
             let probe = await members.look(at: [clientURL]).first?.probe
             // With authentication enabled, etcd denies a read only after applying its whole log.
             if let probe, probe.isServing || probe.verdict == .denied { revision = probe.revision }
             if revision != nil { break }
+            // The probes themselves cause a little I/O, which must not count.
+            if let bytes = ProcFile.processedBytes(by: process.id), bytes - processed >= 64 << 20 {
+                processed = bytes
+                deadline = min(monotonicNow() + .seconds(300), limit)
+            }
             _ = await process.waitForEnd(atMost: .milliseconds(100))
         }
         await members.close()

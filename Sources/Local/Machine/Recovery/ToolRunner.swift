@@ -157,6 +157,7 @@ package struct ToolRunner: Sendable {
 
 /// A child process that the operator waits for.
 package final class ToolProcess: Sendable {
+    let id: Int32
     private let descriptor: Int32
     private let events: FileEvents
     private let watch: FileEvents.Key
@@ -171,6 +172,7 @@ package final class ToolProcess: Sendable {
             )
         }
         let ended = Latch()
+        self.id = id
         self.descriptor = descriptor
         self.events = events
         self.ended = ended
