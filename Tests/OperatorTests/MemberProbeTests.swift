@@ -72,6 +72,21 @@ import Testing
             let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton)
             let isRequired = await members.requiresAuthentication(at: [member.url])
             #expect(isRequired == nil)
+            await members.close()
+        }
+    }
+
+    @Test(arguments: [nil, "token"] as [String?])
+    func `the probes' token does not hide that a login is required`(token: String?) async throws {
+        try await AnsweringMember.with({ $0.token = token }) { member in
+            let access = ClusterAccess(user: { EtcdUser(parsing: "root:secret") })
+            let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
+            let looks = await members.look(at: [member.url])
+            #expect(looks.map(\.probe.verdict) == [.serving])
+            let isRequired: Bool? = await members.requiresAuthentication(at: [member.url])
+            let expected: Bool? = token != nil
+            #expect(isRequired == expected)
+            await members.close()
         }
     }
 

@@ -12,19 +12,15 @@ extension EtcdMembers {
         // A member can then respond without a leader.
         request.serializable = true
         for url in urls {
-            // A shared client may hold a token, which would hide the refusal.
-            let client = access.anonymous.client(of: url, group: group)
-            var isRefused: Bool?
             do throws(EtcdClientError) {
-                _ = try await client.range(request, timeout: .seconds(2))
-                isRefused = false
+                // On the probes' connection: a TLS handshake costs far more than the read.
+                _ = try await client(url).anonymousRange(request, timeout: .seconds(2))
+                return false
             } catch {
                 // After any other error the next member decides.
                 let texts = ["user name is empty", "permission denied", "user name not found"]
-                if texts.contains(where: "\(error.status)".contains) { isRefused = true }
+                if texts.contains(where: "\(error.status)".contains) { return true }
             }
-            await client.close()
-            if let isRefused { return isRefused }
         }
         return nil
     }

@@ -33,6 +33,20 @@ extension EtcdClient {
         }
     }
 
+    /// Reads without this client's token, and does not log in if the member asks for a user.
+    package func anonymousRange(
+        _ request: RangeRequest,
+        timeout: TimeAmount
+    ) async throws(EtcdClientError) -> RangeResponse {
+        let due = NIODeadline.now() + timeout
+        do throws(GRPCStatus) {
+            let bytes = try encode(request)
+            return try decode(await send("/etcdserverpb.KV/Range", bytes, as: nil, by: due))
+        } catch {
+            throw EtcdClientError(endpoint: endpoint, operation: "KV/Range", status: error)
+        }
+    }
+
     /// etcd rejects a linearizable read for its user, or for the CORRUPT alarm, only after a quorum
     /// has confirmed the read.
     private func confirmsRead(by due: NIODeadline) async -> Bool {
