@@ -7,6 +7,11 @@ import Glibc
 /// Their children are left alone: each runs `childName` and leads its own session.
 package func reapOrphans(childName: String = "etcd-member") {
     guard getpid() == 1 else { return }
+    // Far cheaper than reading /proc. It reaps nothing, and sets no signal if no child has exited.
+    var exited = unsafe siginfo_t()
+    let result = unsafe waitid(P_ALL, 0, &exited, WEXITED | WNOHANG | WNOWAIT)
+    let signal = unsafe exited.si_signo
+    if result == 0 ? signal == 0 : errno == ECHILD { return }
     // If /proc cannot be listed, the process scan reports that.
     let names = (try? FileDisk().list("/proc")) ?? []
     for id in names.compactMap({ Int32($0) }) {
