@@ -1,4 +1,5 @@
 package import AgentProtocol
+import AgentServer
 import Controller
 import DiskIO
 package import Logging
@@ -9,11 +10,9 @@ import SystemClock
 
 /// The first process of a member's container: a `MemberAgent` with its servers and periodic work.
 package final class AgentDaemon: Sendable {
-    private static let interval = Duration.milliseconds(250)
-
     private let agent: MemberAgent
     private let output: @Sendable ([UInt8]) -> Void
-    private let isReady = Mutex(false)
+    private let readiness = OnDemandCheck()
 
     /// - Parameter output: Receives the member's log.
     package init(
@@ -58,8 +57,7 @@ package final class AgentDaemon: Sendable {
     ///
     /// - Parameter certificates: A directory with ca.crt, tls.crt and tls.key.
     package func run(certificates: String, until termination: () async -> Void) async throws {
-        let isServing: @Sendable () -> Bool = { self.isReady.withLock { $0 } }
-        try await agent.endpoint.serve(certificates: certificates, isReady: isServing) {
+        try await agent.endpoint.serve(certificates: certificates, readiness: readiness) {
             try await work(until: termination)
         }
     }
@@ -87,7 +85,7 @@ package final class AgentDaemon: Sendable {
     }
 
     private func supervise() async {
-        while await pause(for: .seconds(1)) {
+        while await pause(for: max(.seconds(1), min(agent.timeUntilUnattended, .seconds(10)))) {
             reapOrphans()
             do throws(OperatorError) {
                 try await agent.restartIfUnattended()
@@ -100,11 +98,10 @@ package final class AgentDaemon: Sendable {
     private func checkReadiness() async {
         let address = hostPort(agent.identity.podIP, agent.identity.slot.clientPort)
         var probe = ReadinessProbe(certificates: agent.volume.certificatesPath)
-        while await pause(for: Self.interval) {
+        await readiness.run {
             let mayServe = agent.isRunning && !agent.processes.isStopping(agent.volume.files.data)
             let scheme: String = agent.state.withLock { $0.servesTLS ? "https" : "http" }
-            let isServing = await probe.isReady(at: mayServe ? "\(scheme)://\(address)" : nil)
-            isReady.withLock { $0 = isServing }
+            return await probe.isReady(at: mayServe ? "\(scheme)://\(address)" : nil)
         }
     }
 
@@ -129,10 +126,12 @@ package final class AgentDaemon: Sendable {
         var lastFailure: OperatorError?
         var isLast = false
         while true {
+            var isQuiet = true
             do throws(OperatorError) {
                 while true {
                     let lines = try file.next()
                     if lines.isEmpty { break }
+                    isQuiet = false
                     if isSkipping { continue }
                     for line in lines { output(line + [UInt8(ascii: "\n")]) }
                 }
@@ -146,7 +145,7 @@ package final class AgentDaemon: Sendable {
             }
             if isLast { return }
             isSkipping = false
-            isLast = !(await pause(for: Self.interval))
+            isLast = !(await pause(for: isQuiet ? .seconds(1) : .milliseconds(250)))
         }
     }
 }

@@ -17,10 +17,12 @@ package struct AgentEndpoint: Sendable {
 
     /// Listens until `body` returns.
     ///
-    /// - Parameter certificates: A directory with ca.crt, tls.crt and tls.key.
+    /// - Parameters:
+    ///   - certificates: A directory with ca.crt, tls.crt and tls.key.
+    ///   - readiness: Nil if the Pod is always ready.
     func serve(
         certificates: String,
-        isReady: @escaping @Sendable () -> Bool,
+        readiness: OnDemandCheck?,
         during body: () async throws -> Void
     ) async throws {
         let report: @Sendable (String) -> Void = { logger.warning("\($0)") }
@@ -36,10 +38,13 @@ package struct AgentEndpoint: Sendable {
         }
         defer { server.stop() }
         let isLive: @Sendable () -> Bool = { true }
+        var onDemand: [String: OnDemandCheck] = [:]
+        onDemand["/readyz"] = readiness
         let probes = try ProbeServer(
             port: AgentClient.probePort,
             onError: report,
-            checks: ["/livez": isLive, "/readyz": isReady]
+            checks: ["/livez": isLive, "/readyz": isLive],
+            onDemand: onDemand
         )
         defer { probes.stop() }
         logger.info("the agent of \(pod) is waiting for orders")

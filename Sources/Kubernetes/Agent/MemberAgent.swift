@@ -215,6 +215,12 @@ package final class MemberAgent: Sendable {
         try ledger.withLock { ledger throws(OperatorError) in try restart(ledger.start) }
     }
 
+    /// Negative once operators have been silent for long enough.
+    var timeUntilUnattended: Duration {
+        let lastContact: Duration = state.withLock { $0.lastContact }
+        return lastContact + Self.silence - clocks.monotonicNow()
+    }
+
     private var isRestartDue: Bool {
         let now = clocks.monotonicNow()
         let known = state.withLock { $0 }

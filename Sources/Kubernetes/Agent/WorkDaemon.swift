@@ -36,7 +36,7 @@ package final class WorkDaemon: Sendable {
     ///
     /// - Parameter certificates: A directory with ca.crt, tls.crt and tls.key.
     package func run(certificates: String, until termination: () async -> Void) async throws {
-        try await agent.endpoint.serve(certificates: certificates, isReady: { true }) {
+        try await agent.endpoint.serve(certificates: certificates, readiness: nil) {
             // Not a child task: a hung volume must not delay the exit.
             let upkeep = Task { await OwnThread.run { await self.supervise() } }
             defer { upkeep.cancel() }

@@ -10,22 +10,27 @@ package final class ProbeServer: Sendable {
     package let port: Int
     private let listener: Listener
 
-    /// `host` is a numeric address; nil listens on every IPv4 and IPv6 address. `checks` is keyed
-    /// by path, such as `/readyz`; a check must not block. `onError` reports refused clients.
+    /// `host` is a numeric address; nil listens on every IPv4 and IPv6 address. Both kinds of
+    /// check are keyed by path, such as `/readyz`; those in `checks` must not block. `onDemand`
+    /// takes precedence. `onError` reports refused clients.
     package init(
         host: String? = nil,
         port: Int,
         onError: @escaping @Sendable (String) -> Void = { _ in },
-        checks: [String: @Sendable () -> Bool]
+        checks: [String: @Sendable () -> Bool],
+        onDemand: [String: OnDemandCheck] = [:]
     ) throws(ListenError) {
         let service = Service(method: .GET, bodyLimit: 0, timeout: .seconds(5)) {
             path,
             _,
             response in
-            switch checks[path]?() {
-            case nil: response.succeed((404, Array("not found\n".utf8)))
-            case false?: response.succeed((503, Array("check failed\n".utf8)))
-            case true?: response.succeed((200, Array("ok\n".utf8)))
+            if let check = onDemand[path] {
+                let result = check.result(on: response.futureResult.eventLoop)
+                result.whenSuccess { response.succeed(ProbeServer.response(passed: $0)) }
+            } else if let check = checks[path] {
+                response.succeed(ProbeServer.response(passed: check()))
+            } else {
+                response.succeed((404, Array("not found\n".utf8)))
             }
         }
         listener = try Listener(
@@ -39,4 +44,8 @@ package final class ProbeServer: Sendable {
     }
 
     package func stop() { listener.stop() }
+
+    private static func response(passed: Bool) -> Service.Response {
+        passed ? (200, Array("ok\n".utf8)) : (503, Array("check failed\n".utf8))
+    }
 }
