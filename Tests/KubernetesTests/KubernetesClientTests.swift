@@ -14,6 +14,21 @@ import Testing
         #expect(decoded == object)
     }
 
+    @Test func `JSON is parsed with its escapes, numbers and white space`() throws {
+        let text = #" { "a" : [ -1, 2.0, 1.5e-1, {}, [], null ], "b": "\ud83d\ude00\/\u00e9\t" } "#
+        let list: Object = [-1, 2, .number("0.15"), [:], [], .null]
+        let expected: Object = ["a": list, "b": "\u{1F600}/é\t"]
+        #expect(try Object(json: Array(text.utf8)) == expected)
+    }
+
+    @Test(arguments: [
+        "", "{", "[1,]", #"{"a" 1}"#, #"{"a":1,}"#, #""a"#, #""a\"#, #""\u12"#, #""\ud83d""#, "tru",
+        "1 2", "-", "1e999", "\"\n\"", "<html>", String(repeating: "[", count: 1000),
+    ])
+    func `invalid JSON is rejected`(text: String) {
+        #expect(throws: (any Error).self) { try Object(json: Array(text.utf8)) }
+    }
+
     @Test func `reads are retried, and failed writes are not`() async throws {
         let script: [ScriptedAPIServer.Response] = [
             .failure(429, ""), .failure(503, ""), .ok(pod), .failure(409, "Conflict"),

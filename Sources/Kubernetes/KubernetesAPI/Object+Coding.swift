@@ -1,5 +1,4 @@
 package import ClusterAPI
-import FoundationEssentials
 
 extension Object {
     package init(_ tree: FieldTree) {
@@ -33,7 +32,7 @@ extension Object {
     }
 
     package init(json: [UInt8]) throws {
-        self.init(try JSONDecoder().decode(FieldTree.self, from: Data(json)))
+        self = try ObjectParser.parse(json)
     }
 
     /// Compact JSON with sorted keys, so equal objects give equal text.
