@@ -19,6 +19,11 @@ final class ScriptedAPIServer: Sendable {
     struct Response: Sendable {
         let status: Int
         let body: String
+        var retryAfter: Int?
+
+        static func tooManyRequests(retryAfter: Int) -> Response {
+            Response(status: 429, body: "too many requests", retryAfter: retryAfter)
+        }
 
         static func ok(_ object: Object) -> Response { Response(status: 200, body: object.json) }
 
@@ -102,7 +107,10 @@ final class ScriptedAPIServer: Sendable {
                 )
                 guard let response = server.respond(to: request) else { return }
                 let status = HTTPResponseStatus(statusCode: response.status)
-                let start = HTTPResponseHead(version: head.version, status: status)
+                var start = HTTPResponseHead(version: head.version, status: status)
+                if let seconds = response.retryAfter {
+                    start.headers.add(name: "Retry-After", value: "\(seconds)")
+                }
                 let buffer = ByteBuffer(string: response.body)
                 context.write(wrapOutboundOut(.head(start)), promise: nil)
                 context.write(wrapOutboundOut(.body(.byteBuffer(buffer))), promise: nil)

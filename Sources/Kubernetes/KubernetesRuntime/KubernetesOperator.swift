@@ -117,15 +117,12 @@ package struct KubernetesOperator: Sendable {
 
 /// Refuses to write unless this operator holds the Lease.
 private struct LeasedAPIServer: APIServer {
-    let server: any APIServer
+    let server: KubernetesClient
     let election: LeaderElection
 
     func send(_ request: APIRequest) async throws(APIError) -> Object {
-        if request.isWrite, !election.isHeld {
-            var error = APIError(status: 0, message: "this operator no longer holds the lease")
-            error.request = request.description
-            throw error
+        try await server.send(request) {
+            request.isWrite && !election.isHeld ? "this operator no longer holds the lease" : nil
         }
-        return try await server.send(request)
     }
 }
