@@ -195,6 +195,46 @@ final class RecordServer: APIServer {
         #expect(server.status["revision"].intValue == 3)
     }
 
+    @Test func `a flapping status is slowed, and its last state is written`() async throws {
+        let records = makeRecords()
+        await readSpec(resource(), records)
+        for number in 1...100 {
+            try await records.saveStatus(ClusterStatus(leader: "orders-\(number)"), creating: true)
+        }
+        #expect(server.status["leader"] == "orders-31")
+        server.advance(10)
+        await readSpec(resource(), records)
+        #expect(server.status["leader"] == "orders-100")
+
+        // Neither a new generation nor a cluster ID waits.
+        await readSpec(resource(generation: 2), records)
+        try await records.saveStatus(ClusterStatus(leader: "orders-0"), creating: true)
+        #expect(server.status["observedGeneration"] == 2)
+        try await records.saveStatus(ClusterStatus(clusterID: "c1"), creating: true)
+        #expect(server.status["clusterID"] == "c1")
+    }
+
+    @Test func `a flood of Events does not displace those with another reason`() async throws {
+        let records = makeRecords()
+        func emit(_ reason: String, _ number: Int) async throws {
+            let event = ClusterAPI.Event(
+                time: Timestamp(seconds: 1),
+                cluster: nil,
+                type: .warning,
+                reason: reason,
+                message: "text \(number)"
+            )
+            try await records.appendEvent(event)
+        }
+        for number in 0..<50 { try await emit("Frequent", number) }
+        #expect(server.events.count == 16)
+        try await emit("Rare", 0)
+        #expect(server.events.count == 17)
+        server.advance(60)
+        for number in 50..<60 { try await emit("Frequent", number) }
+        #expect(server.events.count == 18)
+    }
+
     @Test func `an invalid spec is reported once, and a recorded spec stays in effect`()
         async throws
     {

@@ -7,7 +7,18 @@ import StateFiles
 import Synchronization
 
 /// Writes an EtcdCluster's status subresource and its Events.
+///
+/// Both have budgets, because an overloaded machine makes clusters flap, and their writes would
+/// add to the load.
 final class StatusPublisher: Sendable {
+    /// All that a published status is made from.
+    private struct Source: Equatable {
+        let status: ClusterStatus
+        let generation: Int64
+        let serviceURL: String?
+        let volumeWarnings: [String]
+    }
+
     private struct State {
         var latest: ClusterStatus?
         /// Shown instead of `latest` while the worker has no spec to reconcile.
@@ -17,11 +28,42 @@ final class StatusPublisher: Sendable {
         var serviceURL: String?
         var volumeWarnings: [String] = []
         var written = Object.null
-        var writtenAt = Duration.zero
+        /// The source of `written`, which spares an idle cluster the encoding.
+        var source: Source?
+        /// The last write, successful or not.
+        var attempt: (source: Source, at: Duration)?
+        /// For writes within `interval` of the previous one.
+        var budget = WriteBudget(burst: 30, interval: .seconds(20))
+        /// By reason, so that a frequent Event does not displace a rare one.
+        var eventBudgets: [String: WriteBudget] = [:]
+
+        var current: Source? {
+            (rejected ?? latest).map {
+                Source(
+                    status: $0,
+                    generation: generation,
+                    serviceURL: serviceURL,
+                    volumeWarnings: volumeWarnings
+                )
+            }
+        }
+
+        mutating func admit(_ source: Source, isMinor: Bool, at now: Duration) -> Bool {
+            // Users wait for the generation, and the cluster ID forbids a second bootstrap.
+            if let attempt, now - attempt.at < StatusPublisher.interval,
+                attempt.source.generation == source.generation,
+                attempt.source.status.clusterID == source.status.clusterID
+            {
+                guard !isMinor, budget.spend(at: now) else { return false }
+            }
+            attempt = (source: source, at: now)
+            return true
+        }
     }
 
     /// Revisions, sizes and times change with every write to etcd, and are published this often.
     private static let interval = Duration.seconds(10)
+    private static let eventBudget = WriteBudget(burst: 16, interval: .seconds(60))
 
     private let resource: Object
     private let api: any APIServer
@@ -89,12 +131,12 @@ final class StatusPublisher: Sendable {
 
     private func write() async throws(OperatorError) {
         let current = state.withLock { $0 }
-        guard let latest = current.rejected ?? current.latest else { return }
-        let status = render(latest, current)
+        guard let source = current.current, source != current.source else { return }
+        let status = render(source)
+        if status == current.written { return state.withLock { $0.source = source } }
         let now = clocks.monotonicNow()
-        if status == current.written { return }
         let isMinor = Self.essentials(of: status) == Self.essentials(of: current.written)
-        if isMinor, now - current.writtenAt < Self.interval { return }
+        guard state.withLock({ $0.admit(source, isMinor: isMinor, at: now) }) else { return }
         var object = Object.named(resource.name, in: resource.namespace)
         // The UID keeps this status off a later EtcdCluster of the same name.
         object["metadata", "uid"] = .string(resource.uid)
@@ -103,22 +145,25 @@ final class StatusPublisher: Sendable {
             try await api.apply(.etcdClusters, object, status: true)
         } catch {
             // The write may have been applied, so the next one must not be skipped.
-            state.withLock { $0.written = .null }
+            state.withLock { state in
+                state.written = .null
+                state.source = nil
+            }
             throw OperatorError(.state, error.description)
         }
         state.withLock { state in
             state.written = status
-            state.writtenAt = now
+            state.source = source
         }
     }
 
-    private func render(_ status: ClusterStatus, _ current: State) -> Object {
-        let generation = current.generation
+    private func render(_ source: Source) -> Object {
+        let (status, generation) = (source.status, source.generation)
         var published = status
-        published.serviceURL = current.serviceURL
+        published.serviceURL = source.serviceURL
         published.dbSizeText = status.dbSize.map { Quantity(bytes: $0).rounded }
         // After a restart, the status that was read back has them already.
-        let added = current.volumeWarnings.filter { status.warnings?.contains($0) != true }
+        let added = source.volumeWarnings.filter { status.warnings?.contains($0) != true }
         if !added.isEmpty { published.warnings = (status.warnings ?? []) + added }
         for index in published.members.indices { published.members[index].processID = nil }
         var object = Object(FieldTree(encoding: published))
@@ -170,6 +215,11 @@ final class StatusPublisher: Sendable {
     func publish(_ event: Event) async {
         let level: Logger.Level = event.type == .warning ? .warning : .info
         logger.log(level: level, "\(event.message)", metadata: ["reason": "\(event.reason)"])
+        let now = clocks.monotonicNow()
+        let isAllowed = state.withLock {
+            $0.eventBudgets[event.reason, default: Self.eventBudget].spend(at: now)
+        }
+        guard isAllowed else { return }
         let object = render(event)
         do throws(APIError) {
             if event.count > 1, try await countRepetition(object) { return }
