@@ -12,6 +12,8 @@ final class LifecycleServer: APIServer {
     struct State {
         var objects: [String: Object] = [:]
         var patches: [Object] = []
+        /// The name of each applied Service.
+        var applied: [String] = []
         var refusesPatches = false
         var isDown = false
         var seconds: Int64 = 0
@@ -45,7 +47,12 @@ final class LifecycleServer: APIServer {
             let isRefused = state.withLock { $0.refusesPatches }
             if isRefused { throw APIError(status: 403, message: "not expandable") }
         } else if request.verb != .get, request.verb != .delete {
-            put(request.resource, request.body)
+            var stored = request.body
+            if request.verb == .apply, request.resource == .services {
+                state.withLock { $0.applied.append(request.name) }
+                stored["metadata", "resourceVersion"] = "applied"
+            }
+            put(request.resource, stored)
         }
         let key = "\(request.resource.kind)/\(request.name)"
         guard var found = state.withLock({ $0.objects[key] }) else {
@@ -145,6 +152,22 @@ final class LifecycleServer: APIServer {
         #expect(pods == ["db-3"])
         #expect(leftovers.rebuilt == nil)
         #expect(leftovers.descriptions.last?.contains("Pod db-3 is not running") == true)
+    }
+
+    @Test func `a Service is applied again only after it has changed`() async throws {
+        let (records, record) = (makeRecords(), newRecord())
+        try await records.save(record)
+        let runtime = makeRuntime(records)
+        for _ in 0..<2 {
+            await runtime.maintain(record)
+            server.state.withLock { $0.seconds += 60 }
+        }
+        #expect(server.state.withLock { $0.applied } == ["db-peers", "db"])
+        var edited = try #require(server.all(.services).first)
+        edited["metadata", "resourceVersion"] = "edited"
+        server.put(.services, edited)
+        await runtime.maintain(record)
+        #expect(server.state.withLock { $0.applied } == ["db-peers", "db", "db"])
     }
 
     @Test func `a status that shows a cluster forbids a bootstrap`() async throws {

@@ -11,6 +11,8 @@ final class SharedObjects: Sendable {
         var secret: AgentSecret?
         /// By kind and name.
         var ensured: [String: (object: Object, at: Duration)] = [:]
+        /// By kind and name: what was last applied, and the resource version that it got.
+        var applied: [String: (object: Object, version: String)] = [:]
         var failure: OperatorError?
         var externalNames: [String] = []
         var awaitsLoadBalancer = false
@@ -148,8 +150,15 @@ final class SharedObjects: Sendable {
         if existing?.isTerminating == true {
             throw OperatorError(.state, "\(resource.kind) \(object.name) is terminating")
         }
+        let key = Self.key(resource, object.name)
+        if let last = state.withLock({ $0.applied[key] }), last.object == object,
+            !last.version.isEmpty, last.version == existing?.resourceVersion
+        {
+            return
+        }
         do throws(APIError) {
-            try await context.api.apply(resource, object)
+            let version = try await context.api.apply(resource, object).resourceVersion
+            state.withLock { $0.applied[key] = (object: object, version: version) }
         } catch {
             throw OperatorError(.state, error.description)
         }
