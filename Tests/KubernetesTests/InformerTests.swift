@@ -33,6 +33,34 @@ import Testing
         return ScriptedAPIServer.Response(status: 200, body: body)
     }
 
+    @Test func `listed and watched objects are reduced, and follow their group`() async throws {
+        func member(_ name: String, of group: String) -> Object {
+            var object = pod(name, "1")
+            object["metadata", "labels", "group"] = .string(group)
+            object["padding"] = "x"
+            return object
+        }
+        let script: [ScriptedAPIServer.Response] = [
+            page([member("a", of: "x"), member("b", of: "x"), member("c", of: "x")], "1"),
+            events(["MODIFIED": member("b", of: "y"), "DELETED": member("c", of: "x")]),
+        ]
+        try await ScriptedAPIServer.run(script) { server, configuration in
+            let informer = Informer(
+                client: KubernetesClient(configuration),
+                resource: .pods,
+                reduce: { $0.keeping("metadata") },
+                group: { $0.labels["group"] },
+                logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            )
+            let task = Task { await informer.run { _, _ in } }
+            defer { task.cancel() }
+            try await eventually("the second watch") { server.requests.count == 3 }
+            #expect(informer.objects(in: "x").map { $0.name } == ["a"])
+            #expect(informer.objects(in: "y").map { $0.name } == ["b"])
+            #expect(informer.objects.allSatisfy { $0["padding"].isNull })
+        }
+    }
+
     @Test func `an informer resumes from a bookmark and lists again after 410`() async throws {
         // Larger than one read, so the event arrives in pieces.
         var large = pod("c", "3")

@@ -94,14 +94,18 @@ extension APIServer {
     }
 
     /// Reads all pages of a list, and the version from which to watch it.
-    func listPages(_ list: APIRequest) async throws(APIError) -> (items: [Object], version: String)
-    {
+    ///
+    /// - Parameter reduce: Applied to the items of each page before the next is read.
+    func listPages(
+        _ list: APIRequest,
+        reduce: (Object) -> Object = { $0 }
+    ) async throws(APIError) -> (items: [Object], version: String) {
         var request = list
         request.query["limit"] = "200"
         var items: [Object] = []
         while true {
             let page = try await send(request)
-            items += page["items"].items
+            items += page["items"].items.map(reduce)
             let next = page["metadata", "continue"].stringValue ?? ""
             if next.isEmpty { return (items, page.resourceVersion) }
             request.query["continue"] = next

@@ -15,6 +15,8 @@ package final class Informer: Sendable {
 
     private struct State: Sendable {
         var objects: [String: Object] = [:]
+        /// The keys of `objects`, by group.
+        var groups: [String: Set<String>] = [:]
         /// Where the next watch resumes; nil if a list is needed.
         var version: String?
         var hasSynced = false
@@ -22,21 +24,31 @@ package final class Informer: Sendable {
 
     private let client: KubernetesClient
     private let list: APIRequest
+    private let reduce: @Sendable (Object) -> Object
+    private let group: @Sendable (Object) -> String?
     private let logger: Logger
     private let state = Mutex(State())
 
     /// A nil `namespace` selects all namespaces.
+    ///
+    /// - Parameters:
+    ///   - reduce: Returns the part of an object to cache, with at least its namespace and name.
+    ///   - group: Names the group of a cached object, for `objects(in:)`.
     package init(
         client: KubernetesClient,
         resource: APIResource,
         namespace: String? = nil,
         labelSelector: String? = nil,
+        reduce: @escaping @Sendable (Object) -> Object = { $0 },
+        group: @escaping @Sendable (Object) -> String? = { _ in nil },
         logger: Logger
     ) {
         var list = APIRequest(.list, resource, namespace: namespace)
         list.query["labelSelector"] = labelSelector
         self.client = client
         self.list = list
+        self.reduce = reduce
+        self.group = group
         self.logger = logger
     }
 
@@ -45,6 +57,14 @@ package final class Informer: Sendable {
 
     /// All cached objects, in no order.
     package var objects: [Object] { state.withLock { Array($0.objects.values) } }
+
+    /// The objects of one group, in no order.
+    package func objects(in group: String) -> [Object] {
+        state.withLock { state in
+            let objects = state.objects
+            return (state.groups[group] ?? []).compactMap { objects[$0] }
+        }
+    }
 
     package func object(namespace: String?, name: String) -> Object? {
         let key = "\(namespace ?? "")/\(name)"
@@ -76,7 +96,7 @@ package final class Informer: Sendable {
     private func listAndWatch(_ onChange: @escaping Handler) async throws(APIError) {
         let needsList = state.withLock { $0.version == nil }
         if needsList {
-            let listed = try await client.listPages(list)
+            let listed = try await client.listPages(list) { self.normalized($0) }
             replace(with: listed.items, version: listed.version, onChange)
         }
         let version: String = state.withLock { $0.version ?? "" }
@@ -87,8 +107,13 @@ package final class Informer: Sendable {
 
     private func replace(with items: [Object], version: String, _ onChange: Handler) {
         var objects: [String: Object] = [:]
-        for item in items { objects[Self.key(item)] = normalized(item) }
-        let next = State(objects: objects, version: version, hasSynced: true)
+        var groups: [String: Set<String>] = [:]
+        for item in items {
+            let key = Self.key(item)
+            objects[key] = item
+            if let name = group(item) { groups[name, default: []].insert(key) }
+        }
+        let next = State(objects: objects, groups: groups, version: version, hasSynced: true)
         let previous: [String: Object] = state.withLock { $0.objects }
         state.withLock { $0 = next }
         for (key, old) in previous where objects[key] == nil {
@@ -105,13 +130,22 @@ package final class Informer: Sendable {
         let key = Self.key(object)
         let new: Object? = type == "DELETED" ? nil : normalized(object)
         let old: Object? = state.withLock { $0.objects[key] }
-        state.withLock { $0.objects[key] = new }
+        let (left, joined) = (old.flatMap(group), new.flatMap(group))
+        state.withLock { state in
+            state.objects[key] = new
+            if left == joined { return }
+            if let left {
+                state.groups[left]?.remove(key)
+                if state.groups[left]?.isEmpty == true { state.groups[left] = nil }
+            }
+            if let joined { state.groups[joined, default: []].insert(key) }
+        }
         if old != new { onChange(old, new) }
     }
 
     /// Drops the bulky `managedFields`, and adds the type, which only lists omit.
     private func normalized(_ object: Object) -> Object {
-        var object = object
+        var object = reduce(object)
         object["metadata", "managedFields"] = .null
         object["apiVersion"] = .string(list.resource.apiVersion)
         object["kind"] = .string(list.resource.kind)

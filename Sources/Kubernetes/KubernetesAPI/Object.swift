@@ -39,6 +39,14 @@ package enum Object: Hashable, Sendable {
         return .map(fields)
     }
 
+    /// This map with only these keys; `.null` if it has none of them.
+    package func keeping(_ keys: String...) -> Object {
+        let all = fields
+        var kept: [String: Object] = [:]
+        for key in keys { kept[key] = all[key] }
+        return kept.isEmpty ? .null : .map(kept)
+    }
+
     package var isNull: Bool { if case .null = self { true } else { false } }
     package var stringValue: String? { if case .string(let text) = self { text } else { nil } }
     package var intValue: Int64? { if case .integer(let number) = self { number } else { nil } }

@@ -21,7 +21,7 @@ package struct ClusterContext: Sendable {
     package let memberImage: String
     /// Nil for Kubernetes' default.
     package let pullPolicy: String?
-    /// The cached Pods and PVCs of the cluster's namespace. They may include other clusters'.
+    /// The cached Pods and PVCs of the cluster. They may include other clusters'.
     package let pods: @Sendable () -> [Object]
     package let claims: @Sendable () -> [Object]
     package let node: @Sendable (_ name: String) -> Object?

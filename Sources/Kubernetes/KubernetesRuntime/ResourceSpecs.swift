@@ -3,6 +3,7 @@ package import Controller
 package import KubernetesAPI
 package import Logging
 import Planning
+import Synchronization
 
 /// Supplies a worker with the spec of its EtcdCluster.
 ///
@@ -12,6 +13,7 @@ package struct ResourceSpecs: SpecProvider {
     private let resource: @Sendable () -> Object?
     private let records: ConfigMapRecords
     private let logger: Logger
+    private let decoder = SpecDecoder()
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
     var users: @Sendable () -> DeclaredUsers = { DeclaredUsers() }
 
@@ -36,7 +38,7 @@ package struct ResourceSpecs: SpecProvider {
         if records.isSuperseded { return nil }
         await flushStatus()
 
-        let decoded = EtcdCluster.decode(served: object.tree)
+        let decoded = decoder.decode(object)
         if var cluster = decoded.resource {
             cluster.metadata.shownGeneration = object.generation
             records.publisher.observe(generation: object.generation)
@@ -94,6 +96,20 @@ package struct ResourceSpecs: SpecProvider {
 
     private static func describe(_ problem: SpecProblem) -> String {
         problem.path.isEmpty ? problem.message : "\(problem.path): \(problem.message)"
+    }
+}
+
+/// Decodes and validates an EtcdCluster only when its declaration has changed.
+private final class SpecDecoder: Sendable {
+    private let last = Mutex<(declared: Object, decoded: Decoded<EtcdCluster>)?>(nil)
+
+    func decode(_ resource: Object) -> Decoded<EtcdCluster> {
+        var declared = resource.keeping("metadata", "spec")
+        declared["metadata", "resourceVersion"] = .null
+        if let known = last.withLock({ $0 }), known.declared == declared { return known.decoded }
+        let decoded = EtcdCluster.decode(served: declared.tree)
+        last.withLock { $0 = (declared: declared, decoded: decoded) }
+        return decoded
     }
 }
 

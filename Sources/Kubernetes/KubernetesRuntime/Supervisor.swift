@@ -1,3 +1,4 @@
+import AgentProtocol
 import ClusterAPI
 import Controller
 import EtcdAdmin
@@ -30,6 +31,9 @@ final class Supervisor: Sendable {
         let finished: Latch
     }
 
+    /// Workers that started together would also reconcile together from then on.
+    private static let startSpacing = Duration.milliseconds(25)
+
     private let configuration: KubernetesOperator.Configuration
     private let api: any APIServer
     private let progress: AsyncStream<Progress>.Continuation
@@ -38,6 +42,8 @@ final class Supervisor: Sendable {
     private let nodes: Informer
     private let deletion: DataDeletion
     private let fleet = Fleet(sharesMachine: false)
+    private let threads: [WorkerThread] = (0..<4).map { _ in WorkerThread() }
+    private let observations = RequestLimit(128)
     private let changed = Bell()
     private let workers = Mutex<[ClusterName: Running]>([:])
 
@@ -49,28 +55,47 @@ final class Supervisor: Sendable {
         progress: AsyncStream<Progress>.Continuation,
         logger: Logger
     ) {
-        func informer(_ resource: APIResource, _ namespace: String?, _ label: String?) -> Informer {
+        func informer(
+            _ resource: APIResource,
+            _ namespace: String?,
+            label: String? = nil,
+            reduce: @escaping @Sendable (Object) -> Object = { $0 },
+            cluster: @escaping @Sendable (Object) -> ClusterName? = { _ in nil }
+        ) -> Informer {
             Informer(
                 client: client,
                 resource: resource,
                 namespace: namespace,
                 labelSelector: label,
+                reduce: reduce,
+                group: { cluster($0)?.description },
                 logger: logger
             )
         }
+        let label = MetadataKey.cluster
         var namespaces: [String?] = []
         for namespace in Set(configuration.namespaces) { namespaces.append(namespace) }
         if namespaces.isEmpty { namespaces.append(nil) }
         scopes = namespaces.map { namespace in
             Scope(
-                clusters: informer(.etcdClusters, namespace, nil),
-                pods: informer(.pods, namespace, MetadataKey.cluster),
-                claims: informer(.claims, namespace, MetadataKey.cluster),
-                backups: informer(.etcdBackups, namespace, nil),
-                users: informer(.etcdUsers, namespace, nil)
+                clusters: informer(.etcdClusters, namespace),
+                pods: informer(
+                    .pods,
+                    namespace,
+                    label: label,
+                    reduce: { PodView.reduce($0) },
+                    cluster: { $0.labeledCluster }
+                ),
+                claims: informer(.claims, namespace, label: label, cluster: { $0.labeledCluster }),
+                backups: informer(
+                    .etcdBackups,
+                    namespace,
+                    cluster: { EtcdBackup(served: $0).cluster }
+                ),
+                users: informer(.etcdUsers, namespace, cluster: { $0.userCluster })
             )
         }
-        nodes = informer(.nodes, nil, nil)
+        nodes = informer(.nodes, nil, reduce: { NodeView.reduce($0) })
         deletion = DataDeletion(api: api, namespaces: namespaces, clocks: .machine, logger: logger)
         self.configuration = configuration
         self.api = api
@@ -149,11 +174,18 @@ final class Supervisor: Sendable {
             if running.finished.isOpen { workers.withLock { $0[name] = nil } }
         }
         let existing = allWorkers
-        for (name, entry) in wanted where existing[name] == nil {
-            let worker = makeWorker(for: entry.resource, in: entry.scope)
+        let new = wanted.filter { existing[$0.key] == nil }
+        func isReady(_ resource: Object) -> Bool { resource.condition("Ready")["status"] == "True" }
+        // Clusters that may need healing start first.
+        let ordered = new.sorted { !isReady($0.value.resource) && isReady($1.value.resource) }
+        for (index, (name, entry)) in ordered.enumerated() {
+            let thread = threads[(existing.count + index) % threads.count]
+            let worker = makeWorker(for: entry.resource, in: entry.scope, on: thread)
             let finished = Latch()
-            let task = Task {
-                await OwnThread.run { await worker.run() }
+            let task = Task(executorPreference: thread) {
+                // After a cancellation `run` only cleans up.
+                try? await Task.sleep(for: Self.startSpacing * index)
+                await worker.run()
                 finished.open()
                 self.changed.ring()
             }
@@ -179,8 +211,7 @@ final class Supervisor: Sendable {
     }
 
     private func memberChanged(_ object: Object?) {
-        guard let object, let cluster = object.labels[MetadataKey.cluster] else { return }
-        trigger(ClusterName(namespace: object.namespace, name: cluster))
+        if let cluster = object?.labeledCluster { trigger(cluster) }
     }
 
     /// Ignores heartbeats.
@@ -188,7 +219,7 @@ final class Supervisor: Sendable {
         guard let old, let new else { return }
         if NodeView(old) == NodeView(new) { return }
         for scope in scopes {
-            for pod in scope.pods.objects where PodView(pod).nodeName == new.name {
+            for pod in scope.pods.objects where pod["spec", "nodeName"] == .string(new.name) {
                 memberChanged(pod)
             }
         }
@@ -200,8 +231,13 @@ final class Supervisor: Sendable {
 
     // MARK: - Wiring
 
-    private func makeWorker(for resource: Object, in scope: Scope) -> ClusterWorker {
+    private func makeWorker(
+        for resource: Object,
+        in scope: Scope,
+        on thread: WorkerThread
+    ) -> ClusterWorker {
         let name = resource.clusterName
+        let group = name.description
         let uid = resource.uid
         var logger = self.logger
         logger[metadataKey: "cluster"] = "\(name)"
@@ -216,15 +252,24 @@ final class Supervisor: Sendable {
             owner: resource.asOwner,
             memberImage: configuration.memberImage,
             pullPolicy: configuration.pullPolicy,
-            pods: { scope.pods.objects.filter { $0.namespace == name.namespace } },
-            claims: { scope.claims.objects.filter { $0.namespace == name.namespace } },
+            pods: { scope.pods.objects(in: group) },
+            claims: { scope.claims.objects(in: group) },
             node: { [nodes] node in nodes.object(namespace: nil, name: node) },
             annotations: { current()?.annotations ?? [:] },
             clocks: .machine,
             logger: logger
         )
         context.operatorNamespace = configuration.operatorNamespace
-        context.backupRequests = { EtcdBackup.requests(for: name, in: scope.backups.objects) }
+        context.backupRequests = {
+            EtcdBackup.requests(for: name, in: scope.backups.objects(in: group))
+        }
+        let (agent, work, limit) = (context.connectAgent, context.connectWork, observations)
+        context.connectAgent = {
+            LimitedAgent<any AgentConnection>(connection: agent($0, $1, $2, $3), limit: limit)
+        }
+        context.connectWork = {
+            LimitedAgent<any WorkConnection>(connection: work($0, $1, $2, $3), limit: limit)
+        }
         let records = ConfigMapRecords(
             resource: resource,
             api: api,
@@ -260,7 +305,7 @@ final class Supervisor: Sendable {
             fleet: fleet,
             planner: Planning.plan,
             progress: progress,
-            background: { body in _ = Task { await OwnThread.run(body) } }
+            background: { body in _ = Task(executorPreference: thread) { await body() } }
         )
     }
 }

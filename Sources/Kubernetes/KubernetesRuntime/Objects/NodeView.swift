@@ -22,4 +22,12 @@ package struct NodeView: Hashable, Sendable {
         isDraining = isCordoned || !taints.isDisjoint(with: Self.drainTaints)
         isOutOfService = taints.contains("node.kubernetes.io/out-of-service")
     }
+
+    /// The fields that `init` reads, which are all that is cached. A heartbeat changes none.
+    package static func reduce(_ node: Object) -> Object {
+        var kept: Object = ["metadata": node["metadata"].keeping("name")]
+        kept["spec"] = node["spec"].keeping("taints", "unschedulable")
+        kept["status", "conditions"] = [node.condition("Ready").keeping("type", "status")]
+        return kept
+    }
 }

@@ -87,6 +87,30 @@ package struct PodView: Hashable, Sendable {
         initContainers = pod["status", "initContainerStatuses"].items.map { Container($0) }
     }
 
+    /// The fields that `init` reads, which are all that is cached.
+    package static func reduce(_ pod: Object) -> Object {
+        let (spec, status) = (pod["spec"], pod["status"])
+        var kept: Object = ["metadata": pod["metadata"]]
+        kept["spec"] = spec.keeping("nodeName")
+        let container = spec["containers"].item(named: containerName)
+        kept["spec", "containers"] = [container.keeping("name", "image")]
+        kept["spec", "volumes"] = [spec["volumes"].item(named: volumeName)]
+        let rules = spec["affinity", "podAntiAffinity"]
+        kept["spec", "affinity", "podAntiAffinity"] = rules.keeping(ClusterObjects.required)
+        kept["status"] = status.keeping("phase", "podIP", "message")
+        kept["status", "conditions"] = [
+            pod.condition("Ready").keeping("type", "status"),
+            pod.condition("PodScheduled").keeping("type", "message"),
+        ]
+        for key in ["containerStatuses", "initContainerStatuses"] {
+            let states: [Object] = status[key].items.map {
+                $0.keeping("name", "state", "lastState", "restartCount")
+            }
+            kept["status", key] = .list(states)
+        }
+        return kept
+    }
+
     /// It is named after a member, unlike the work Pod or a user's copy of the labels.
     var isMemberPod: Bool { labels[MetadataKey.member] == name }
 

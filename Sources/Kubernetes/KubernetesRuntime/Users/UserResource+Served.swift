@@ -62,7 +62,7 @@ extension DeclaredUsers {
     init(of cluster: ClusterName, in informer: Informer) {
         // Read first: the objects of an informer that has just synced would be missed.
         let isComplete = informer.hasSynced
-        let own = informer.objects.filter { $0.userCluster == cluster && !$0.isTerminating }
+        let own = informer.objects(in: cluster.description).filter { !$0.isTerminating }
         self.init(own.map { UserResource(served: $0) }, isComplete: isComplete)
     }
 }
