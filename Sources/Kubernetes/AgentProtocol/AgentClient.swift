@@ -2,6 +2,7 @@ package import Controller
 import HTTPClient
 package import Planning
 import StateFiles
+import Synchronization
 
 /// Reaches the agent of one Pod over mutual TLS, and keeps its connections open.
 package final class AgentClient: AgentConnection {
@@ -26,6 +27,8 @@ package final class AgentClient: AgentConnection {
     }
 
     private let pool: HTTPPool
+    /// Encoding the record is the largest cost of observing an idle cluster.
+    private let lastObserve = Mutex<(request: AgentRequest.Observe, body: [UInt8])?>(nil)
     private let origin: String
     let recipient: AgentRequest.Recipient
 
@@ -57,7 +60,15 @@ package final class AgentClient: AgentConnection {
         exitsAfter cursor: AgentReport.Cursor?
     ) async throws(OperatorError) -> AgentReport {
         let request = AgentRequest.Observe(to: recipient, record: record, cursor: cursor)
-        let body = JSON.encode(request, pretty: false)
+        let body: [UInt8]
+        if let last = lastObserve.withLock({ $0 }), last.request.record == record,
+            last.request.cursor == cursor
+        {
+            body = last.body
+        } else {
+            body = JSON.encode(request, pretty: false)
+        }
+        lastObserve.withLock { $0 = (request: request, body: body) }
         return try await post(body, to: AgentRequest.observePath, timeout: .seconds(2))
     }
 
