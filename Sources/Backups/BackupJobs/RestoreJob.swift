@@ -171,6 +171,9 @@ package struct RestoreJob: Sendable {
             facts = try await snapshots.facts(of: path)
             prepared.source = "\(target.name), based on \(backup.name)"
         }
+        if case .backup(_, let series, _, _) = source, let caveat = series.caveat {
+            prepared.source += " (\(caveat))"
+        }
         try await checkEngine(canServe: path, prepared)
         prepared.revision = facts.hashRevision
         prepared.snapshot = "restore/\(name)"

@@ -15,8 +15,8 @@ struct WorkState: Sendable {
     /// The agent's last response, however old.
     var report: WorkReport?
     var reportedAt = Duration.zero
-    /// The store that `report` describes.
-    var store = ClusterSpec.Backup.Store()
+    /// The first and second store that `report` describes.
+    var stores: [ClusterSpec.Backup.Store] = []
     /// The agent responded when it was last observed.
     var isReachable = false
     /// Why no job can run; nil if one can, or none is needed.
@@ -49,7 +49,8 @@ struct WorkState: Sendable {
             mayHoldSafetyBackup =
                 !new.unstoredSafetyBackups.isEmpty || record.recovery != nil
                 || record.replaced != nil
-            store = record.accepted.spec.backup.store
+            let backup = record.accepted.spec.backup
+            stores = [backup.store, backup.secondary.store]
             awaySince = nil
             silentSince = nil
             absence = new.problem.map { Absence(prefix + $0, isTransient: false) }
