@@ -39,11 +39,11 @@ groups:
 
   - name: etcd-clusters
     rules:
-      # Clusters that were stopped on purpose.
+      # Clusters that were stopped on purpose, and standbys.
       - record: cluster:etcd_operator_stopped:max
         expr: |
           max by (namespace, cluster) (
-            etcd_operator_phase{phase=~"Stopping|Stopped|Hibernated|Deleting"}
+            etcd_operator_phase{phase=~"Stopping|Stopped|Hibernated|Deleting|Standby"}
           )
 
       # Clusters that are not expected to serve clients.
@@ -257,6 +257,17 @@ groups:
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no backup from the last day."
           runbook_url: Troubleshooting.md#backups-or-drills-fail
+
+      # A standby is not ready while it fails to follow, or lags by more than five minutes.
+      - alert: EtcdStandbyBehind
+        expr: |
+          max by (namespace, cluster) (etcd_operator_condition{type="Ready", status="False"})
+          and on (namespace, cluster) etcd_operator_phase{phase="Standby"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Standby {{ $labels.namespace }}/{{ $labels.cluster }} does not follow its source.
+          runbook_url: Troubleshooting.md#a-standby-is-behind
 
       # Waits for the first retry, which follows after 10 minutes.
       - alert: EtcdRestoreDrillFailed

@@ -1169,7 +1169,7 @@ spec:
                     default: UTC
                   store:
                     type: object
-                    description: Where backups are stored. Set one of file, s3 and pvc.
+                    description: Where backups are stored. Set one of file, s3, pvc, azure and gcs.
                     properties:
                       file:
                         type: object
@@ -1273,12 +1273,12 @@ spec:
                           message: bucket and region are required
                         - rule: '!has(self.bucket) || (self.bucket.matches(''^[A-Za-z0-9._:-]*$'') && self.bucket != ''.'' && self.bucket != ''..'')'
                           message: bucket must be a bucket name, without a scheme or a path
-                        - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
-                          message: prefix must not have . or .. as a path segment
                         - rule: '!has(self.kmsKeyId) || (has(self.serverSideEncryption) && self.serverSideEncryption == ''aws:kms'')'
                           message: kmsKeyId requires serverSideEncryption aws:kms
                         - rule: '!has(self.profile) || !has(self.credentialsSecretRef) || has(self.credentialsSecretRef.key)'
                           message: profile requires credentialsSecretRef.key
+                        - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: prefix must not have . or .. as a path segment
                       pvc:
                         type: object
                         description: Kubernetes only. Stores backups on a PersistentVolumeClaim, ideally ReadWriteMany.
@@ -1297,12 +1297,158 @@ spec:
                           message: claimName is required
                         - rule: '!has(self.path) || !self.path.matches(''(^|/)[.][.]?(/|$)'')'
                           message: path must not have . or .. as a segment
+                      azure:
+                        type: object
+                        description: Stores backups in a container of Azure Blob Storage.
+                        properties:
+                          account:
+                            type: string
+                            maxLength: 4096
+                            description: Name of the storage account.
+                          container:
+                            type: string
+                            maxLength: 4096
+                            description: Name of the container.
+                          prefix:
+                            type: string
+                            maxLength: 4096
+                            description: Prefix for all blob names, such as clusters/etcd.
+                          endpoint:
+                            type: string
+                            pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                            maxLength: 268
+                            description: URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                          caFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                          credentialsFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a file of NAME=VALUE lines that sets AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING. If unset, credentials come from those environment variables, or else from workload identity.
+                          caSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of caFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA certificates of the endpoint, as PEM.
+                            x-kubernetes-validations:
+                            - rule: has(self.name) && has(self.key)
+                              message: name and key are required
+                          credentialsSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of credentialsFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds a file in the format of credentialsFile. If unset, the Secret must have the key AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING, or etcd-druid's storageKey.
+                            x-kubernetes-validations:
+                            - rule: has(self.name)
+                              message: name is required
+                        x-kubernetes-validations:
+                        - rule: has(self.account) && has(self.container)
+                          message: account and container are required
+                        - rule: '!has(self.account) || (self.account.matches(''^[a-z0-9]{3,24}$''))'
+                          message: account must be a name of 3 to 24 lowercase letters and digits
+                        - rule: '!has(self.container) || (self.container.matches(''^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$'') && !self.container.contains(''--''))'
+                          message: container must be a name of 3 to 63 lowercase letters and digits, with single hyphens between them
+                        - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: prefix must not have . or .. as a path segment
+                      gcs:
+                        type: object
+                        description: Stores backups in a bucket of Google Cloud Storage.
+                        properties:
+                          bucket:
+                            type: string
+                            maxLength: 4096
+                            description: Name of the bucket.
+                          prefix:
+                            type: string
+                            maxLength: 4096
+                            description: Prefix for all object names, such as clusters/etcd.
+                          endpoint:
+                            type: string
+                            pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                            maxLength: 268
+                            description: URL of the service. Defaults to https://storage.googleapis.com.
+                          caFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                          credentialsFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a JSON file with a service account key or an external account. If unset, credentials come from the file named by GOOGLE_APPLICATION_CREDENTIALS, or else from the metadata server, as with workload identity on GKE.
+                          caSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of caFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA certificates of the endpoint, as PEM.
+                            x-kubernetes-validations:
+                            - rule: has(self.name) && has(self.key)
+                              message: name and key are required
+                          credentialsSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of credentialsFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds a file in the format of credentialsFile.
+                            x-kubernetes-validations:
+                            - rule: has(self.name) && has(self.key)
+                              message: name and key are required
+                        x-kubernetes-validations:
+                        - rule: has(self.bucket)
+                          message: bucket is required
+                        - rule: '!has(self.bucket) || (self.bucket.matches(''^[a-z0-9][a-z0-9._-]{1,220}[a-z0-9]$''))'
+                          message: bucket must be a name of 3 to 222 lowercase letters, digits, hyphens, underscores and dots, starting and ending with a letter or digit
+                        - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: prefix must not have . or .. as a path segment
                     default: {}
                     x-kubernetes-validations:
-                    - rule: '!has(self.file) || !has(self.s3)'
-                      message: file and s3 are mutually exclusive
+                    - rule: '!has(self.s3) || (!has(self.file))'
+                      message: s3 must not be set together with file
                     - rule: '!has(self.pvc) || (!has(self.file) && !has(self.s3))'
                       message: pvc must not be set together with file or s3
+                    - rule: '!has(self.azure) || (!has(self.file) && !has(self.s3) && !has(self.pvc))'
+                      message: azure must not be set together with file or s3 or pvc
+                    - rule: '!has(self.gcs) || (!has(self.file) && !has(self.s3) && !has(self.pvc) && !has(self.azure))'
+                      message: gcs must not be set together with file or s3 or pvc or azure
                   retention:
                     type: object
                     description: Which backups to keep. The most recent backups are always kept.
@@ -1442,15 +1588,341 @@ spec:
                     pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                     maxLength: 253
                     description: Kubernetes only. Service account of the Pod that takes backups, for cloud workload identity.
+                  secondary:
+                    type: object
+                    description: A second store, which also receives every backup and the delta log. It uses spec.backup.encryption.
+                    properties:
+                      store:
+                        type: object
+                        description: The second store. Set one of file, s3, pvc, azure and gcs.
+                        properties:
+                          file:
+                            type: object
+                            description: Stores backups in a directory, ideally on another disk or a network file system.
+                            properties:
+                              path:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Directory to store backups in. It is created if its parent exists. A relative path is resolved against the directory of the spec file.
+                            x-kubernetes-validations:
+                            - rule: has(self.path)
+                              message: path is required
+                          s3:
+                            type: object
+                            description: Stores backups in a bucket of Amazon S3 or an S3-compatible service.
+                            properties:
+                              bucket:
+                                type: string
+                                maxLength: 4096
+                                description: Name of the bucket.
+                              prefix:
+                                type: string
+                                maxLength: 4096
+                                description: Prefix for all object keys, such as clusters/etcd.
+                              region:
+                                type: string
+                                maxLength: 4096
+                                description: Region of the bucket. Use us-east-1 if the service has no regions.
+                              endpoint:
+                                type: string
+                                pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                                maxLength: 268
+                                description: URL of the S3 service, such as https://minio.example.com:9000. Defaults to AWS.
+                              addressing:
+                                type: string
+                                enum:
+                                - Path
+                                - VirtualHost
+                                description: S3 addressing style. Path (the default) puts the bucket name in the URL path. VirtualHost puts it in the host name.
+                              caFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                              credentialsFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a file in the format of ~/.aws/credentials. If unset, credentials come from AWS_ACCESS_KEY_ID and related environment variables, a web identity token, the files in ~/.aws, or the container or instance metadata service.
+                              profile:
+                                type: string
+                                maxLength: 4096
+                                description: Profile to read from credentialsFile, or without that file from ~/.aws/credentials and ~/.aws/config. Takes precedence over credentials in the environment.
+                              serverSideEncryption:
+                                type: string
+                                enum:
+                                - AES256
+                                - aws:kms
+                                description: Server-side encryption to request for every upload. Defaults to the bucket's setting.
+                              kmsKeyId:
+                                type: string
+                                maxLength: 4096
+                                description: ID or ARN of the KMS key for serverSideEncryption aws:kms. Defaults to the AWS managed key.
+                              caSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of caFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds the CA certificates of the endpoint, as PEM.
+                                x-kubernetes-validations:
+                                - rule: has(self.name) && has(self.key)
+                                  message: name and key are required
+                              credentialsSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of credentialsFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds a file in the format of ~/.aws/credentials. If unset, the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN are used.
+                                x-kubernetes-validations:
+                                - rule: has(self.name)
+                                  message: name is required
+                            x-kubernetes-validations:
+                            - rule: has(self.bucket) && has(self.region) && self.bucket != '' && self.region != ''
+                              message: bucket and region are required
+                            - rule: '!has(self.bucket) || (self.bucket.matches(''^[A-Za-z0-9._:-]*$'') && self.bucket != ''.'' && self.bucket != ''..'')'
+                              message: bucket must be a bucket name, without a scheme or a path
+                            - rule: '!has(self.kmsKeyId) || (has(self.serverSideEncryption) && self.serverSideEncryption == ''aws:kms'')'
+                              message: kmsKeyId requires serverSideEncryption aws:kms
+                            - rule: '!has(self.profile) || !has(self.credentialsSecretRef) || has(self.credentialsSecretRef.key)'
+                              message: profile requires credentialsSecretRef.key
+                            - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                              message: prefix must not have . or .. as a path segment
+                          pvc:
+                            type: object
+                            description: Kubernetes only. Stores backups on a PersistentVolumeClaim, ideally ReadWriteMany.
+                            properties:
+                              claimName:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of an existing claim in the cluster's namespace.
+                              path:
+                                type: string
+                                maxLength: 4096
+                                description: Directory on the volume, which is created if necessary. Defaults to its root.
+                            x-kubernetes-validations:
+                            - rule: has(self.claimName)
+                              message: claimName is required
+                            - rule: '!has(self.path) || !self.path.matches(''(^|/)[.][.]?(/|$)'')'
+                              message: path must not have . or .. as a segment
+                          azure:
+                            type: object
+                            description: Stores backups in a container of Azure Blob Storage.
+                            properties:
+                              account:
+                                type: string
+                                maxLength: 4096
+                                description: Name of the storage account.
+                              container:
+                                type: string
+                                maxLength: 4096
+                                description: Name of the container.
+                              prefix:
+                                type: string
+                                maxLength: 4096
+                                description: Prefix for all blob names, such as clusters/etcd.
+                              endpoint:
+                                type: string
+                                pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                                maxLength: 268
+                                description: URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                              caFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                              credentialsFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a file of NAME=VALUE lines that sets AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING. If unset, credentials come from those environment variables, or else from workload identity.
+                              caSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of caFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds the CA certificates of the endpoint, as PEM.
+                                x-kubernetes-validations:
+                                - rule: has(self.name) && has(self.key)
+                                  message: name and key are required
+                              credentialsSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of credentialsFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds a file in the format of credentialsFile. If unset, the Secret must have the key AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING, or etcd-druid's storageKey.
+                                x-kubernetes-validations:
+                                - rule: has(self.name)
+                                  message: name is required
+                            x-kubernetes-validations:
+                            - rule: has(self.account) && has(self.container)
+                              message: account and container are required
+                            - rule: '!has(self.account) || (self.account.matches(''^[a-z0-9]{3,24}$''))'
+                              message: account must be a name of 3 to 24 lowercase letters and digits
+                            - rule: '!has(self.container) || (self.container.matches(''^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$'') && !self.container.contains(''--''))'
+                              message: container must be a name of 3 to 63 lowercase letters and digits, with single hyphens between them
+                            - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                              message: prefix must not have . or .. as a path segment
+                          gcs:
+                            type: object
+                            description: Stores backups in a bucket of Google Cloud Storage.
+                            properties:
+                              bucket:
+                                type: string
+                                maxLength: 4096
+                                description: Name of the bucket.
+                              prefix:
+                                type: string
+                                maxLength: 4096
+                                description: Prefix for all object names, such as clusters/etcd.
+                              endpoint:
+                                type: string
+                                pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                                maxLength: 268
+                                description: URL of the service. Defaults to https://storage.googleapis.com.
+                              caFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                              credentialsFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a JSON file with a service account key or an external account. If unset, credentials come from the file named by GOOGLE_APPLICATION_CREDENTIALS, or else from the metadata server, as with workload identity on GKE.
+                              caSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of caFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds the CA certificates of the endpoint, as PEM.
+                                x-kubernetes-validations:
+                                - rule: has(self.name) && has(self.key)
+                                  message: name and key are required
+                              credentialsSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of credentialsFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds a file in the format of credentialsFile.
+                                x-kubernetes-validations:
+                                - rule: has(self.name) && has(self.key)
+                                  message: name and key are required
+                            x-kubernetes-validations:
+                            - rule: has(self.bucket)
+                              message: bucket is required
+                            - rule: '!has(self.bucket) || (self.bucket.matches(''^[a-z0-9][a-z0-9._-]{1,220}[a-z0-9]$''))'
+                              message: bucket must be a name of 3 to 222 lowercase letters, digits, hyphens, underscores and dots, starting and ending with a letter or digit
+                            - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                              message: prefix must not have . or .. as a path segment
+                        x-kubernetes-validations:
+                        - rule: '!has(self.s3) || (!has(self.file))'
+                          message: s3 must not be set together with file
+                        - rule: '!has(self.pvc) || (!has(self.file) && !has(self.s3))'
+                          message: pvc must not be set together with file or s3
+                        - rule: '!has(self.azure) || (!has(self.file) && !has(self.s3) && !has(self.pvc))'
+                          message: azure must not be set together with file or s3 or pvc
+                        - rule: '!has(self.gcs) || (!has(self.file) && !has(self.s3) && !has(self.pvc) && !has(self.azure))'
+                          message: gcs must not be set together with file or s3 or pvc or azure
+                      retention:
+                        type: object
+                        description: Which backups to keep in the second store. A field that is unset has the default of the same field in spec.backup.retention, not its value.
+                        properties:
+                          policy:
+                            type: string
+                            enum:
+                            - Exponential
+                            - KeepLast
+                            - Window
+                            description: Retention policy. Exponential keeps the latest backup from each of the last 24 hours, 7 days and 4 weeks. KeepLast keeps the number of backups set in keepLast. Window keeps all backups needed to cover the period set in window.
+                          keepLast:
+                            type: integer
+                            format: int64
+                            minimum: 3
+                            maximum: 10000
+                            description: Number of newest backups to keep, in addition to those that the policy keeps. Policy Window ignores the default value.
+                          window:
+                            type: string
+                            pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
+                            minLength: 1
+                            maxLength: 32
+                            description: How long to keep backups, in addition to those that the policy keeps. Policies other than Window ignore the default value; 30d without a policy selects Window.
+                            x-kubernetes-validations:
+                            - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1h'') && time <= duration(''87600h'')))'
+                              message: must be a duration from 1h to 3650d in whole seconds, such as 100ms or 1m30s
+                    x-kubernetes-validations:
+                    - rule: (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))
+                      message: store is required
                 default:
                   schedule: ""
                 x-kubernetes-validations:
-                - rule: '!has(self.verify) || self.verify.schedule == '''' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))'
-                  message: verify.schedule requires store.file, store.s3 or store.pvc
-                - rule: self.schedule == '' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))
-                  message: schedule requires store.file, store.s3 or store.pvc
-                - rule: '!has(self.continuous) || !self.continuous.enabled || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc)))'
-                  message: continuous.enabled requires store.file, store.s3 or store.pvc
+                - rule: '!has(self.verify) || self.verify.schedule == '''' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))'
+                  message: verify.schedule requires a store
+                - rule: self.schedule == '' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))
+                  message: schedule requires a store
+                - rule: '!has(self.secondary) || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))'
+                  message: secondary requires store
+                - rule: '!has(self.store) || !has(self.store.file) || !has(self.secondary) || !has(self.secondary.store) || !has(self.secondary.store.file) || (has(self.store.file.path) ? !has(self.secondary.store.file.path) || self.store.file.path != self.secondary.store.file.path : has(self.secondary.store.file.path))'
+                  message: secondary.store.file must not be the same place as store.file
+                - rule: '!has(self.store) || !has(self.store.s3) || !has(self.secondary) || !has(self.secondary.store) || !has(self.secondary.store.s3) || (has(self.store.s3.endpoint) ? !has(self.secondary.store.s3.endpoint) || self.store.s3.endpoint != self.secondary.store.s3.endpoint : has(self.secondary.store.s3.endpoint)) || (has(self.store.s3.bucket) ? !has(self.secondary.store.s3.bucket) || self.store.s3.bucket != self.secondary.store.s3.bucket : has(self.secondary.store.s3.bucket)) || (has(self.store.s3.prefix) ? !has(self.secondary.store.s3.prefix) || self.store.s3.prefix != self.secondary.store.s3.prefix : has(self.secondary.store.s3.prefix))'
+                  message: secondary.store.s3 must not be the same place as store.s3
+                - rule: '!has(self.store) || !has(self.store.pvc) || !has(self.secondary) || !has(self.secondary.store) || !has(self.secondary.store.pvc) || (has(self.store.pvc.claimName) ? !has(self.secondary.store.pvc.claimName) || self.store.pvc.claimName != self.secondary.store.pvc.claimName : has(self.secondary.store.pvc.claimName)) || (has(self.store.pvc.path) ? !has(self.secondary.store.pvc.path) || self.store.pvc.path != self.secondary.store.pvc.path : has(self.secondary.store.pvc.path))'
+                  message: secondary.store.pvc must not be the same place as store.pvc
+                - rule: '!has(self.store) || !has(self.store.azure) || !has(self.secondary) || !has(self.secondary.store) || !has(self.secondary.store.azure) || (has(self.store.azure.endpoint) ? !has(self.secondary.store.azure.endpoint) || self.store.azure.endpoint != self.secondary.store.azure.endpoint : has(self.secondary.store.azure.endpoint)) || (has(self.store.azure.account) ? !has(self.secondary.store.azure.account) || self.store.azure.account != self.secondary.store.azure.account : has(self.secondary.store.azure.account)) || (has(self.store.azure.container) ? !has(self.secondary.store.azure.container) || self.store.azure.container != self.secondary.store.azure.container : has(self.secondary.store.azure.container)) || (has(self.store.azure.prefix) ? !has(self.secondary.store.azure.prefix) || self.store.azure.prefix != self.secondary.store.azure.prefix : has(self.secondary.store.azure.prefix))'
+                  message: secondary.store.azure must not be the same place as store.azure
+                - rule: '!has(self.store) || !has(self.store.gcs) || !has(self.secondary) || !has(self.secondary.store) || !has(self.secondary.store.gcs) || (has(self.store.gcs.endpoint) ? !has(self.secondary.store.gcs.endpoint) || self.store.gcs.endpoint != self.secondary.store.gcs.endpoint : has(self.secondary.store.gcs.endpoint)) || (has(self.store.gcs.bucket) ? !has(self.secondary.store.gcs.bucket) || self.store.gcs.bucket != self.secondary.store.gcs.bucket : has(self.secondary.store.gcs.bucket)) || (has(self.store.gcs.prefix) ? !has(self.secondary.store.gcs.prefix) || self.store.gcs.prefix != self.secondary.store.gcs.prefix : has(self.secondary.store.gcs.prefix))'
+                  message: secondary.store.gcs must not be the same place as store.gcs
+                - rule: '!has(self.continuous) || !self.continuous.enabled || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))'
+                  message: continuous.enabled requires a store
               restore:
                 type: object
                 description: Restores the cluster from a backup, once per id. The operator builds a member from the backup, switches the cluster to it with a new cluster ID, and saves the old data. A cluster that does not exist yet is bootstrapped from the backup.
@@ -1511,12 +1983,338 @@ spec:
                   message: from.cluster requires from.backup
                 - rule: '!has(self.to) || (!has(self.to.time) && !has(self.to.revision)) || (has(self.to.time) != has(self.to.revision) && has(self.from) && has(self.from.backup))'
                   message: 'to requires exactly one of time and revision, and from.backup: latest'
+              standby:
+                type: object
+                description: Makes a new cluster a warm standby, which serves nothing and follows another cluster's backups until it is promoted. After promotion it has no effect, and can stay or be removed.
+                properties:
+                  cluster:
+                    type: string
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(/[a-z0-9]([a-z0-9-]*[a-z0-9])?)?$
+                    maxLength: 127
+                    description: The source, whose backups the standby follows. Required for a standby.
+                  store:
+                    type: object
+                    description: The store that holds the source's backups. It is only read. Defaults to spec.backup.store.
+                    properties:
+                      file:
+                        type: object
+                        description: Stores backups in a directory, ideally on another disk or a network file system.
+                        properties:
+                          path:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Directory that holds the backups. A relative path is resolved against the directory of the spec file.
+                        x-kubernetes-validations:
+                        - rule: has(self.path)
+                          message: path is required
+                      s3:
+                        type: object
+                        description: Stores backups in a bucket of Amazon S3 or an S3-compatible service.
+                        properties:
+                          bucket:
+                            type: string
+                            maxLength: 4096
+                            description: Name of the bucket.
+                          prefix:
+                            type: string
+                            maxLength: 4096
+                            description: Prefix for all object keys, such as clusters/etcd.
+                          region:
+                            type: string
+                            maxLength: 4096
+                            description: Region of the bucket. Use us-east-1 if the service has no regions.
+                          endpoint:
+                            type: string
+                            pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                            maxLength: 268
+                            description: URL of the S3 service, such as https://minio.example.com:9000. Defaults to AWS.
+                          addressing:
+                            type: string
+                            enum:
+                            - Path
+                            - VirtualHost
+                            description: S3 addressing style. Path (the default) puts the bucket name in the URL path. VirtualHost puts it in the host name.
+                          caFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                          credentialsFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a file in the format of ~/.aws/credentials. If unset, credentials come from AWS_ACCESS_KEY_ID and related environment variables, a web identity token, the files in ~/.aws, or the container or instance metadata service.
+                          profile:
+                            type: string
+                            maxLength: 4096
+                            description: Profile to read from credentialsFile, or without that file from ~/.aws/credentials and ~/.aws/config. Takes precedence over credentials in the environment.
+                          serverSideEncryption:
+                            type: string
+                            enum:
+                            - AES256
+                            - aws:kms
+                            description: Server-side encryption to request for every upload. Defaults to the bucket's setting.
+                          kmsKeyId:
+                            type: string
+                            maxLength: 4096
+                            description: ID or ARN of the KMS key for serverSideEncryption aws:kms. Defaults to the AWS managed key.
+                          caSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of caFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA certificates of the endpoint, as PEM.
+                            x-kubernetes-validations:
+                            - rule: has(self.name) && has(self.key)
+                              message: name and key are required
+                          credentialsSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of credentialsFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds a file in the format of ~/.aws/credentials. If unset, the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN are used.
+                            x-kubernetes-validations:
+                            - rule: has(self.name)
+                              message: name is required
+                        x-kubernetes-validations:
+                        - rule: has(self.bucket) && has(self.region) && self.bucket != '' && self.region != ''
+                          message: bucket and region are required
+                        - rule: '!has(self.bucket) || (self.bucket.matches(''^[A-Za-z0-9._:-]*$'') && self.bucket != ''.'' && self.bucket != ''..'')'
+                          message: bucket must be a bucket name, without a scheme or a path
+                        - rule: '!has(self.kmsKeyId) || (has(self.serverSideEncryption) && self.serverSideEncryption == ''aws:kms'')'
+                          message: kmsKeyId requires serverSideEncryption aws:kms
+                        - rule: '!has(self.profile) || !has(self.credentialsSecretRef) || has(self.credentialsSecretRef.key)'
+                          message: profile requires credentialsSecretRef.key
+                        - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: prefix must not have . or .. as a path segment
+                      pvc:
+                        type: object
+                        description: Kubernetes only. Stores backups on a PersistentVolumeClaim, ideally ReadWriteMany.
+                        properties:
+                          claimName:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Name of an existing claim in the cluster's namespace.
+                          path:
+                            type: string
+                            maxLength: 4096
+                            description: Directory on the volume. Defaults to its root.
+                        x-kubernetes-validations:
+                        - rule: has(self.claimName)
+                          message: claimName is required
+                        - rule: '!has(self.path) || !self.path.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: path must not have . or .. as a segment
+                      azure:
+                        type: object
+                        description: Stores backups in a container of Azure Blob Storage.
+                        properties:
+                          account:
+                            type: string
+                            maxLength: 4096
+                            description: Name of the storage account.
+                          container:
+                            type: string
+                            maxLength: 4096
+                            description: Name of the container.
+                          prefix:
+                            type: string
+                            maxLength: 4096
+                            description: Prefix for all blob names, such as clusters/etcd.
+                          endpoint:
+                            type: string
+                            pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                            maxLength: 268
+                            description: URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                          caFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                          credentialsFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a file of NAME=VALUE lines that sets AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING. If unset, credentials come from those environment variables, or else from workload identity.
+                          caSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of caFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA certificates of the endpoint, as PEM.
+                            x-kubernetes-validations:
+                            - rule: has(self.name) && has(self.key)
+                              message: name and key are required
+                          credentialsSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of credentialsFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds a file in the format of credentialsFile. If unset, the Secret must have the key AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING, or etcd-druid's storageKey.
+                            x-kubernetes-validations:
+                            - rule: has(self.name)
+                              message: name is required
+                        x-kubernetes-validations:
+                        - rule: has(self.account) && has(self.container)
+                          message: account and container are required
+                        - rule: '!has(self.account) || (self.account.matches(''^[a-z0-9]{3,24}$''))'
+                          message: account must be a name of 3 to 24 lowercase letters and digits
+                        - rule: '!has(self.container) || (self.container.matches(''^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$'') && !self.container.contains(''--''))'
+                          message: container must be a name of 3 to 63 lowercase letters and digits, with single hyphens between them
+                        - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: prefix must not have . or .. as a path segment
+                      gcs:
+                        type: object
+                        description: Stores backups in a bucket of Google Cloud Storage.
+                        properties:
+                          bucket:
+                            type: string
+                            maxLength: 4096
+                            description: Name of the bucket.
+                          prefix:
+                            type: string
+                            maxLength: 4096
+                            description: Prefix for all object names, such as clusters/etcd.
+                          endpoint:
+                            type: string
+                            pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                            maxLength: 268
+                            description: URL of the service. Defaults to https://storage.googleapis.com.
+                          caFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                          credentialsFile:
+                            type: string
+                            pattern: ^[^\x00]+$
+                            maxLength: 4095
+                            description: Path to a JSON file with a service account key or an external account. If unset, credentials come from the file named by GOOGLE_APPLICATION_CREDENTIALS, or else from the metadata server, as with workload identity on GKE.
+                          caSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of caFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds the CA certificates of the endpoint, as PEM.
+                            x-kubernetes-validations:
+                            - rule: has(self.name) && has(self.key)
+                              message: name and key are required
+                          credentialsSecretRef:
+                            type: object
+                            description: Kubernetes only. A Secret in place of credentialsFile.
+                            properties:
+                              name:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of a Secret in the cluster's namespace.
+                              key:
+                                type: string
+                                pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                maxLength: 253
+                                description: Key that holds a file in the format of credentialsFile.
+                            x-kubernetes-validations:
+                            - rule: has(self.name) && has(self.key)
+                              message: name and key are required
+                        x-kubernetes-validations:
+                        - rule: has(self.bucket)
+                          message: bucket is required
+                        - rule: '!has(self.bucket) || (self.bucket.matches(''^[a-z0-9][a-z0-9._-]{1,220}[a-z0-9]$''))'
+                          message: bucket must be a name of 3 to 222 lowercase letters, digits, hyphens, underscores and dots, starting and ending with a letter or digit
+                        - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                          message: prefix must not have . or .. as a path segment
+                    x-kubernetes-validations:
+                    - rule: '!has(self.s3) || (!has(self.file))'
+                      message: s3 must not be set together with file
+                    - rule: '!has(self.pvc) || (!has(self.file) && !has(self.s3))'
+                      message: pvc must not be set together with file or s3
+                    - rule: '!has(self.azure) || (!has(self.file) && !has(self.s3) && !has(self.pvc))'
+                      message: azure must not be set together with file or s3 or pvc
+                    - rule: '!has(self.gcs) || (!has(self.file) && !has(self.s3) && !has(self.pvc) && !has(self.azure))'
+                      message: gcs must not be set together with file or s3 or pvc or azure
+                  encryption:
+                    type: object
+                    description: The keys of the source's backups. Defaults to spec.backup.encryption.
+                    properties:
+                      keyFile:
+                        type: string
+                        pattern: ^[^\x00]+$
+                        maxLength: 4095
+                        description: Path to a file of the source's encryption keys, in the format of spec.backup.encryption.keyFile. Defaults to the keys of spec.backup.
+                      keySecretRef:
+                        type: object
+                        description: Kubernetes only. A Secret in place of keyFile.
+                        properties:
+                          name:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Name of a Secret in the cluster's namespace.
+                          key:
+                            type: string
+                            pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                            maxLength: 253
+                            description: Key that holds the encryption keys, in the format of keyFile.
+                        x-kubernetes-validations:
+                        - rule: has(self.name) && has(self.key)
+                          message: name and key are required
+                  promote:
+                    type: boolean
+                    description: If true, the standby stops following and serves the data that it has. This cannot be undone, and does not stop the source.
+                x-kubernetes-validations:
+                - rule: has(self.cluster)
+                  message: cluster is required
             default:
               replicas: 3
             x-kubernetes-validations:
             - rule: '!has(self.adopt) || !has(self.adopt.endpoint) || !self.adopt.endpoint.matches(''(?i)https://'') || (has(self.tls) && has(self.tls.mode) && self.tls.mode == ''Provided'')'
               message: an https adopt.endpoint requires tls.mode Provided
-            - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc)))'
+            - rule: '!has(self.standby) || (has(self.standby.store) && (has(self.standby.store.file) || has(self.standby.store.s3) || has(self.standby.store.pvc) || has(self.standby.store.azure) || has(self.standby.store.gcs))) || (has(self.backup) && (has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc) || has(self.backup.store.azure) || has(self.backup.store.gcs))))'
+              message: standby requires standby.store or backup.store
+            - rule: '!has(self.standby) || !has(self.adopt)'
+              message: standby and adopt are mutually exclusive
+            - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && (has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc) || has(self.backup.store.azure) || has(self.backup.store.gcs))))'
               message: restore.from.backup requires backup.store or restore.from.cluster
             - rule: self.replicas != 0 || !has(self.storage) || !has(self.storage.ephemeral) || !self.storage.ephemeral
               message: replicas must not be 0 with ephemeral storage, which would lose all data
@@ -1745,6 +2543,31 @@ spec:
                   message:
                     type: string
                     description: Why the last backup attempt failed.
+                  secondary:
+                    type: object
+                    description: Status of the secondary backup store.
+                    properties:
+                      store:
+                        type: string
+                        description: Location of the secondary store.
+                      count:
+                        type: integer
+                        format: int64
+                        description: Number of backups in the secondary store.
+                      last:
+                        type: string
+                        description: Name of the latest backup in the secondary store.
+                      time:
+                        type: string
+                        format: date-time
+                        description: Time at which the latest backup in the secondary store started.
+                      behindSince:
+                        type: string
+                        format: date-time
+                        description: Time of the oldest backup or delta log segment that the secondary store still has to receive. Absent when it is up to date.
+                      message:
+                        type: string
+                        description: Why the secondary store cannot be read or written.
                   log:
                     type: object
                     description: Status of the delta log written by continuous backup.
@@ -1889,6 +2712,32 @@ spec:
                       type: string
                     description: What is left for you to do.
                     x-kubernetes-list-type: atomic
+              standby:
+                type: object
+                description: Progress of spec.standby, until the promotion.
+                properties:
+                  source:
+                    type: string
+                    description: Cluster that is followed.
+                  backup:
+                    type: string
+                    description: Full backup that the data is based on.
+                  revision:
+                    type: integer
+                    format: int64
+                    description: Source's revision that the data has.
+                  time:
+                    type: string
+                    format: date-time
+                    description: When the source saved that revision.
+                  synced:
+                    type: string
+                    format: date-time
+                    description: When the standby last had everything in the source's store.
+                  lagSeconds:
+                    type: integer
+                    format: int64
+                    description: Seconds since then. It excludes changes that the source has not uploaded.
               restore:
                 type: object
                 description: Status of the most recent spec.restore.

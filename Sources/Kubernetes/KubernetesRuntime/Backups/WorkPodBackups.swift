@@ -37,7 +37,9 @@ package struct WorkPodBackups: BackupWork, BackupReader {
     package func observe(_ spec: ClusterSpec.Backup) async -> BackupObservation? {
         guard spec.store.isThere else { return nil }
         let known = state
-        if known.stores == [spec.store, spec.secondary.store], let backups = known.report?.backups { return backups }
+        if known.stores == [spec.store, spec.secondary.store], let backups = known.report?.backups {
+            return backups
+        }
         return BackupObservation(store: runtime.records.publisher.latest?.backup?.store ?? "")
     }
 
