@@ -74,7 +74,7 @@ package struct FolderStore: ObjectStore {
         try onDisk { () throws(DiskError) in
             let partial = path(name) + FolderStore.partial
             let folder = Path.parent(of: partial)
-            try disk.createDirectory(folder)
+            try createDirectory(folder)
             // One writes here at a time: what others have left may be what fills the disk.
             for entry in try disk.list(folder) where entry.hasSuffix(FolderStore.partial) {
                 try disk.remove("\(folder)/\(entry)")
@@ -131,7 +131,7 @@ package struct FolderStore: ObjectStore {
 
     package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
         try onDisk { () throws(DiskError) in
-            try disk.createDirectory(Path.parent(of: path(name)))
+            try createDirectory(Path.parent(of: path(name)))
             let file: any DiskFile
             do throws(DiskError) {
                 file = try disk.open(path(name), .create)
@@ -177,6 +177,16 @@ package struct FolderStore: ObjectStore {
             try disk.remove(path(name))
             try disk.syncDirectory(Path.parent(of: path(name)))
         }
+    }
+
+    /// Fails if the store's volume has gone since it was opened: the objects would land on the
+    /// disk below it.
+    private func createDirectory(_ path: String) throws(DiskError) {
+        let parent = Path.parent(of: place)
+        guard try disk.status(parent) != nil else {
+            throw DiskError(.ioFailure, "store backups in", place, reason: "\(parent) is missing")
+        }
+        try disk.createDirectory(path)
     }
 
     private func path(_ name: String) -> String { "\(place)/\(name)" }
