@@ -112,7 +112,11 @@ package actor ClusterWorker {
     /// Reconciles until the cluster is discarded or the task is canceled.
     package func run() async {
         while !Task.isCancelled, !isFinished {
-            let delay = await reconcile()
+            // A task keeps the memory of its deepest call until it ends, here almost 1 MiB.
+            let delay = await withTaskGroup { group in
+                group.addTask { await self.reconcile() }
+                return await group.next() ?? .zero
+            }
             if isFinished { break }
             await bell.wait(atMost: delay)
         }

@@ -142,6 +142,7 @@ package final class Fleet: Sendable {
         let running = clusters.values.reduce(0) { $0 + $1.running }
         guard running >= minimumMembers else { return nil }
         let begins = clusters.values.flatMap(\.failing.values).filter { now - $0 < suspicionPeriod }
+        guard begins.count * 3 > running else { return nil }
         for begin in begins {
             let together = begins.count { $0 >= begin && $0 - begin <= failureWindow }
             guard together * 3 > running else { continue }
