@@ -46,6 +46,9 @@ final class Supervisor: Sendable {
     private let observations = RequestLimit(128)
     private let changed = Bell()
     private let workers = Mutex<[ClusterName: Running]>([:])
+    /// A first reconcile opens TLS connections to all agents. Too many at once would time out, and
+    /// their retries would keep the operator overloaded.
+    private let firstReconciles = RequestLimit(12)
 
     /// - Parameter api: For all requests but the informers'.
     init(
@@ -185,7 +188,15 @@ final class Supervisor: Sendable {
             let task = Task(executorPreference: thread) {
                 // After a cancellation `run` only cleans up.
                 try? await Task.sleep(for: Self.startSpacing * index)
-                await worker.run()
+                let isAdmitted = await self.firstReconciles.acquire()
+                await withTaskGroup { group in
+                    group.addTask {
+                        // It gives up after a few seconds, so a hung cluster delays no other.
+                        await worker.refresh()
+                        if isAdmitted { self.firstReconciles.release() }
+                    }
+                    await worker.run()
+                }
                 finished.open()
                 self.changed.ring()
             }
