@@ -23,7 +23,7 @@ package struct StandbyCourse: Hashable, Sendable {
             base = latest
             return
         }
-        // A restore raises the revision. A cluster that was created anew under the source's name
+        // A restore raises the revision. A new, empty cluster with the source's name
         // starts at 1, and must not replace what may be the last copy of the data.
         let successors = contents.present.filter { backup in
             backup.uid == point.uid
