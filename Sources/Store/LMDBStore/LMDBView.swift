@@ -5,13 +5,15 @@ package import Keyspace
 /// may begin it and another may scan.
 @safe
 package final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a time
-    private let environment: LMDBEnvironment
+    /// Nil once closed, so that the thread that closes the last view also closes the files.
+    private var environment: LMDBEnvironment?
+    private let path: String
     private let transaction: OpaquePointer
     private var recordCursor: RecordCursor?
-    private var isClosed = false
 
     init(_ environment: LMDBEnvironment) throws(BackendError) {
         self.environment = environment
+        path = environment.path
         unsafe transaction = try environment.begin(MDB_RDONLY, "begin a view")
     }
 
@@ -28,7 +30,7 @@ package final class LMDBView: BackendView, @unchecked Sendable {  // one thread 
         from: [UInt8],
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError) {
-        try checkOpen("scan a view")
+        let environment = try checkOpen("scan a view")
         try unsafe environment.scan(transaction, bucket, from: from, body)
     }
 
@@ -37,26 +39,26 @@ package final class LMDBView: BackendView, @unchecked Sendable {  // one thread 
         _ body: (Span<UInt8>) -> Void
     ) throws(BackendError) -> Bool {
         if let recordCursor { return try recordCursor.withRecord(key, body) }
-        try checkOpen("read a view")
+        let environment = try checkOpen("read a view")
         let opened = try unsafe RecordCursor(environment, transaction)
         recordCursor = opened
         return try opened.withRecord(key, body)
     }
 
-    private func checkOpen(_ operation: String) throws(BackendError) {
-        guard isClosed else { return }
+    private func checkOpen(_ operation: String) throws(BackendError) -> LMDBEnvironment {
+        if let environment { return environment }
         throw BackendError(
             kind: .closed,
             operation: operation,
-            path: environment.path,
+            path: path,
             detail: "the view is closed"
         )
     }
 
     package func close() {
-        guard !isClosed else { return }
-        isClosed = true
+        guard environment != nil else { return }
         recordCursor = nil
         unsafe mdb_txn_abort(transaction)
+        environment = nil
     }
 }

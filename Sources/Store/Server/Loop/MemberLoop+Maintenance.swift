@@ -105,6 +105,9 @@ extension MemberLoop {
         switch copied {
         case .success:
             do throws(BackendError) {
+                // Freeing a large file takes seconds, so another thread is the last to hold it.
+                let oldFile = try backend.backend.openView()
+                defer { NIOThreadPool.singleton.submit { _ in oldFile.close() } }
                 try backend.backend.adoptCompactCopy()
             } catch {
                 return fail(.backend(error))
