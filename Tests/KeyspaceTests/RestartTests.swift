@@ -20,6 +20,31 @@ import Testing
         #expect(keyspace.sealBatch() == nil)
     }
 
+    @Test func `keys with long shared prefixes and trailing zeros keep their histories`() throws {
+        let backend = MemoryBackend()
+        var driver = try Driver(backend)
+        let stems = ["/r/", "/r/pods/namespace/", "/r/pods/namespace/object", "/r/pods/namespacf"]
+        let keys = stems.flatMap { stem in
+            [0, 1, 7, 8, 9, 17].map { stem + String(repeating: "\0", count: $0) }
+        }
+        for step in 0..<200 {
+            let key = keys[step * 7 % keys.count]
+            _ = step % 5 == 4 ? driver.delete(key) : driver.put(key, "\(step)")
+        }
+        func history(_ keyspace: Keyspace) throws -> [RangeResponse] {
+            try (1...keyspace.revision).map { revision in
+                var request = RangeRequest()
+                (request.key, request.rangeEnd) = (bytes("/"), bytes("0"))
+                request.revision = revision
+                return try keyspace.range(request)
+            }
+        }
+        try driver.flush()
+        let before = try history(driver.keyspace)
+        backend.reopen()
+        #expect(try history(Keyspace(backend: backend)).map(\.kvs) == before.map(\.kvs))
+    }
+
     @Test func `a batch carries index and term as etcd writes them`() throws {
         var driver = try Driver(MemoryBackend())
         _ = driver.put("a", "1")

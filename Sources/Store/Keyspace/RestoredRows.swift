@@ -11,10 +11,9 @@ struct RestoredRows {
         let createRevision: Int64
     }
 
-    /// A row's position, and the bytes of its key that follow what all keys share, as a number
-    /// that orders as they do.
+    /// A row's position, and eight bytes of its key as a number that orders as they do.
     private struct Order {
-        let head: UInt64
+        var head: UInt64
         let position: UInt32
     }
 
@@ -75,23 +74,30 @@ struct RestoredRows {
     }
 
     /// The rows by their keys; those of one key in the order of revisions.
+    ///
+    /// It sorts by eight bytes at a time. Comparing whole keys would read two places in memory
+    /// for most comparisons, because Kubernetes' keys share long prefixes.
     private func order() -> [Order] {
         let bytes = keys.span
-        var order: [Order] = []
-        order.reserveCapacity(rows.count)
-        for position in rows.indices {
-            let rest = rows[position].key.dropFirst(prefixCount)
-            let head = bytes.extracting(rest).bigEndianPrefix
-            order.append(Order(head: head, position: UInt32(position)))
-        }
-        order.sort { left, right in
-            if left.head != right.head { return left.head < right.head }
-            let bytes = keys.span
-            let first = bytes.extracting(rows[Int(left.position)].key)
-            let second = bytes.extracting(rows[Int(right.position)].key)
-            if first.precedes(second) { return true }
-            if second.precedes(first) { return false }
-            return left.position < right.position
+        var order = rows.indices.map { Order(head: 0, position: UInt32($0)) }
+        var ties = [(range: order.indices, offset: prefixCount)]
+        while let (range, offset) = ties.popLast() {
+            // Keys that still tie at their ends differ at most in trailing zeros.
+            let isPastEnd = order[range].allSatisfy { rows[Int($0.position)].key.count <= offset }
+            for index in range {
+                let key = rows[Int(order[index].position)].key
+                order[index].head =
+                    isPastEnd
+                    ? UInt64(key.count) : bytes.extracting(key.dropFirst(offset)).bigEndianPrefix
+            }
+            order[range].sort { ($0.head, $0.position) < ($1.head, $1.position) }
+            if isPastEnd { continue }
+            var start = range.lowerBound
+            for end in start + 1...range.upperBound {
+                if end < range.upperBound, order[end].head == order[start].head { continue }
+                if end - start > 1 { ties.append((start..<end, offset + 8)) }
+                start = end
+            }
         }
         return order
     }
