@@ -58,6 +58,8 @@ import Testing
         #expect(report(seen).standby?.lagSeconds == 2)
         #expect(report(seen).condition(.ready)?.status == .true)
         #expect(report(seen).condition(.available)?.status == .false)
+        let message = report(seen).condition(.available)?.message
+        #expect(message == "a standby runs no members until it is promoted")
         #expect(plan(following(fetchedAgo: 5)).jobs.map(\.kind) == [.fetching])
         #expect(report(following(fetchedAgo: 400)).condition(.ready)?.reason == "StandbyBehind")
     }

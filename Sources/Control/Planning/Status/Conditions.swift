@@ -26,6 +26,7 @@ extension ClusterStatus {
         }
         let isStopped = [.stopped, .hibernated, .deleting].contains(plan.phase)
         let isStandby = plan.phase == .standby
+        if isStandby, healthy == 0 { health = "a standby runs no members until it is promoted" }
         let phase = plan.phase.rawValue
         let unserved: Condition.Status = mayServe ? .unknown : .false
 
