@@ -69,6 +69,9 @@ extension Object {
     package var annotations: [String: String] { self["metadata", "annotations"].stringFields }
     package var isTerminating: Bool { !self["metadata", "deletionTimestamp"].isNull }
 
+    /// The value of one label, without building the map of all.
+    package func label(_ key: String) -> String? { self["metadata", "labels", key].stringValue }
+
     /// The entry of `status.conditions` that has this type; `.null` if there is none.
     package func condition(_ type: String) -> Object {
         self["status", "conditions"].items.first { $0["type"].stringValue == type } ?? .null

@@ -12,11 +12,11 @@ struct ObjectReader: Sendable {
     // MARK: - Cached
 
     func cachedPods(of record: ClusterRecord) -> [PodView] {
-        context.pods().filter { $0.labels[MetadataKey.uid] == record.uid }.map { PodView($0) }
+        context.pods().filter { $0.label(MetadataKey.uid) == record.uid }.map { PodView($0) }
     }
 
     func cachedClaims(of record: ClusterRecord) -> [ClaimView] {
-        context.claims().filter { $0.labels[MetadataKey.uid] == record.uid }.map { ClaimView($0) }
+        context.claims().filter { $0.label(MetadataKey.uid) == record.uid }.map { ClaimView($0) }
     }
 
     func cachedNode(of pod: PodView?) -> NodeView? {
@@ -58,10 +58,10 @@ struct ObjectReader: Sendable {
         in cache: [Object] = [],
         _ record: ClusterRecord
     ) async throws(OperatorError) -> Object? {
-        let cached = cache.first { $0.name == name && $0.labels[MetadataKey.uid] == record.uid }
+        let cached = cache.first { $0.name == name && $0.label(MetadataKey.uid) == record.uid }
         if let cached { return cached }
         guard let found = try await read(resource, name, namespace: namespace) else { return nil }
-        if found.labels[MetadataKey.uid] == record.uid { return found }
+        if found.label(MetadataKey.uid) == record.uid { return found }
         throw OperatorError(foreign: resource, name, uid: record.uid)
     }
 

@@ -69,7 +69,7 @@ package struct PodView: Hashable, Sendable {
         needsOwnNode = rules.contains {
             !$0["labelSelector", "matchLabels", MetadataKey.incarnation].isNull
         }
-        fingerprint = pod.annotations[MetadataKey.template]
+        fingerprint = annotations[MetadataKey.template]
         hasOwner = !pod["metadata", "ownerReferences"].items.isEmpty
         creationTime = pod.creationTime
         isTerminating = pod.isTerminating

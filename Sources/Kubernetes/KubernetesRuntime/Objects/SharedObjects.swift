@@ -98,7 +98,7 @@ final class SharedObjects: Sendable {
         let (name, namespace) = (record.name, record.namespace)
         // A user's own policy may have this name.
         if let found = try await reader.read(.networkPolicies, name, namespace: namespace),
-            found.labels[MetadataKey.uid] == record.uid
+            found.label(MetadataKey.uid) == record.uid
         {
             do throws(APIError) {
                 try await context.api.delete(

@@ -64,14 +64,14 @@ final class SecretCache: Sendable {
     func own(_ name: String, of record: ClusterRecord) async throws(OperatorError) -> Object? {
         let before = entries.withLock { $0[name] }
         guard let found = try await read(name, retryAfter: Self.lifetime) else {
-            guard let last = before?.object, last.labels[MetadataKey.uid] == record.uid else {
+            guard let last = before?.object, last.label(MetadataKey.uid) == record.uid else {
                 return nil
             }
             // If the write fails, the next call must still know the content.
             entries.withLock { $0[name] = before }
             return try await write(last["data"], to: name, replacing: nil, record)
         }
-        if found.labels[MetadataKey.uid] == record.uid { return found }
+        if found.label(MetadataKey.uid) == record.uid { return found }
         throw OperatorError(foreign: .secrets, name, uid: record.uid)
     }
 
@@ -80,7 +80,7 @@ final class SecretCache: Sendable {
         for secret in ClusterSecret.allCases {
             let name = secret.name(in: context.name)
             guard let known = entries.withLock({ $0[name]?.object }),
-                known.labels[MetadataKey.uid] == record.uid
+                known.label(MetadataKey.uid) == record.uid
             else { continue }
             var labeled = known
             CommonMetadata(record.accepted.spec).apply(to: &labeled)
@@ -107,7 +107,7 @@ final class SecretCache: Sendable {
         of record: ClusterRecord
     ) async throws(OperatorError) {
         let known: Object? = entries.withLock { $0[name]?.object }
-        if let known, known.labels[MetadataKey.uid] != record.uid {
+        if let known, known.label(MetadataKey.uid) != record.uid {
             throw OperatorError(foreign: .secrets, name, uid: record.uid)
         }
         let old: [String: String] = known?["data"].stringFields ?? [:]
