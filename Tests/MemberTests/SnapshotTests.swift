@@ -193,6 +193,64 @@ import Testing
         second.close()
     }
 
+    @Test(arguments: kinds, Seed.batch(4))
+    func `a streamed keyspace arrives whole however it is split`(kind: String, seed: Seed) throws {
+        let directory = try TemporaryDirectory("member-snapshot")
+        defer { directory.remove() }
+        let backend = try openBackend(kind, "\(directory.path)/first")
+        let second = try openBackend(kind, "\(directory.path)/second")
+        defer { for each in [backend, second] { each.close() } }
+        let owner = try Owner(backend, seed)
+        owner.write(Self.memberRows)
+        try owner.work(500)
+        let view = try backend.openView()
+        let encoder = SnapshotStream.Encoder(view)
+        let snapshot = try encoder.snapshot(data: [])
+        #expect(snapshot.index.rawValue == owner.keyspace.consistentIndex)
+        #expect(snapshot.confState.learners == [NodeID(rawValue: 65_535)])
+        try owner.work(100)
+
+        var random = seed.generator()
+        var loader = try SnapshotStream.Loader(into: second)
+        while case let piece = try encoder.next(size: random.below(2000)), !piece.isEmpty {
+            let cut = random.below(piece.count)
+            try loader.add(Array(piece[..<cut]))
+            try loader.add(Array(piece[cut...]))
+        }
+        try loader.finish(as: snapshot)
+        #expect(try Self.rows(second.openView()) == Self.rows(view))
+    }
+
+    @Test func `a stream that is truncated, too long or of another index is refused`() throws {
+        let backend = MemoryBackend()
+        let owner = try Owner(backend, try #require(Seed.batch(1).first))
+        try owner.work(20)
+        let encoder = SnapshotStream.Encoder(try backend.openView())
+        let snapshot = try encoder.snapshot(data: [])
+        let whole = try encoder.next(size: 1 << 24)
+        func load(_ bytes: [UInt8], as expected: Snapshot) throws {
+            var loader = try SnapshotStream.Loader(into: MemoryBackend())
+            try loader.add(bytes)
+            try loader.finish(as: expected)
+        }
+        try load(whole, as: snapshot)
+        // The last 12 bytes mark the end, so that cut is between two rows.
+        for missing in [1, 12, 13, whole.count] {
+            #expect(throws: SnapshotError.stream("it is truncated")) {
+                try load(whole.dropLast(missing), as: snapshot)
+            }
+        }
+        #expect(throws: SnapshotError.stream("data follows its end")) {
+            try load(whole + [0], as: snapshot)
+        }
+        #expect(throws: SnapshotError.stream("a row is too large")) {
+            try load([UInt8](repeating: 0xFF, count: 12), as: snapshot)
+        }
+        #expect(throws: SnapshotError.otherIndex(file: snapshot.index, message: .zero)) {
+            try load(whole, as: Snapshot())
+        }
+    }
+
     @Test func `an empty keyspace is a snapshot with ten empty buckets`() throws {
         let disk = MemoryDisk()
         let file = try disk.open("/snapshot", .create)

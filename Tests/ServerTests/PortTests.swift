@@ -3,6 +3,7 @@ import Member
 import NIOHTTP1
 import Raft
 import Server
+import TestKit
 import Testing
 
 extension RunningMembers {
@@ -125,6 +126,47 @@ extension RunningMembers {
                 )
                 #expect(snapshot.status == 400)
                 #expect(snapshot.body == "request body ends before the snapshot data\n")
+            }
+        }
+
+        @Test func `a streamed snapshot that is truncated or too large leaves nothing behind`()
+            async throws
+        {
+            try await TestCluster.with(size: 1) { cluster in
+                try await cluster.startAll()
+                let member = try await cluster.member(0)
+                let port = await cluster.peerPort(0)
+                let directory = await cluster.dataDirectory(0) + "/member"
+                let message = Message(
+                    kind: .snapshot,
+                    to: NodeID(rawValue: member.identity.memberID.rawValue),
+                    from: NodeID(rawValue: 0xb),
+                    term: Term(rawValue: 99),
+                    snapshot: Snapshot(index: LogIndex(rawValue: 99), term: Term(rawValue: 99))
+                ).encoded()
+                let length = (0..<8).reversed().map {
+                    UInt8(truncatingIfNeeded: message.count >> ($0 * 8))
+                }
+                func post(size: Int64) async throws -> String {
+                    var headers = peer(of: member).headers()
+                    headers.add(name: "X-Etcd-Member-Database-Size", value: "\(size)")
+                    return try await PlainHTTP.get(
+                        "/raft/rows",
+                        port: port,
+                        method: .POST,
+                        headers: headers,
+                        body: length + message + [0]
+                    ).body
+                }
+                #expect(try await post(size: .max).contains("not enough free space"))
+                for _ in 0..<2 {
+                    try await eventually("a snapshot is admitted") {
+                        try await post(size: 1).contains("it is truncated")
+                    }
+                }
+                try await eventually("its rows are removed") {
+                    !fileNames(in: directory).contains("store.incoming")
+                }
             }
         }
 

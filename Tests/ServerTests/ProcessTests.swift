@@ -122,6 +122,7 @@ extension RunningMembers {
             )
             #expect(try await leader.waits(for: "sent database snapshot", seconds: 60))
             #expect(!leader.output.contains("failed to send database snapshot"))
+            #expect(leader.output.contains("row-stream"))
             #expect(try await learner.waits(for: "applying snapshot"))
             await client.close()
         }

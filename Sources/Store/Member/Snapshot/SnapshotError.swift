@@ -5,6 +5,8 @@ package import Storage
 /// Why a snapshot file cannot be written or loaded.
 package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
     case file(BoltError)
+    /// A `SnapshotStream` is malformed.
+    case stream(String)
     case backend(BackendError)
     /// A row is not what a keyspace can hold.
     case row(KeyspaceError)
@@ -22,6 +24,7 @@ package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .file(let error): error.description
+        case .stream(let reason): "invalid snapshot: \(reason)"
         case .backend(let error): error.description
         case .row(let error): "invalid snapshot: \(error.description)"
         case .missing(let bucket): "the snapshot has no bucket \(bucket.rawValue)"

@@ -2,8 +2,8 @@ package import DiskIO
 package import Keyspace
 import Storage
 
-/// A keyspace as etcd's own database file: what `etcdctl snapshot save` stores, what members send
-/// each other, what `etcdctl snapshot restore` takes.
+/// A keyspace as etcd's own database file: what `etcdctl snapshot save` stores, what etcd's members
+/// send each other, what `etcdctl snapshot restore` takes.
 ///
 /// Records are the same bytes in the file and in the backend, so both ways are a copy of rows. It
 /// takes a few MiB of memory however large the keyspace is, and may run on any thread.
@@ -79,7 +79,42 @@ package enum SnapshotFile {
         into backend: any Backend,
         progress: @escaping (Int64) -> Void = { _ in }
     ) throws(SnapshotError) -> SnapshotSummary {
-        try SnapshotLoad(file, backend, progress).run()
+        let reader: BoltReader
+        do throws(BoltError) {
+            reader = try BoltReader(file)
+        } catch {
+            throw .file(error)
+        }
+        let names = reader.bucketNames
+        for needed in [Bucket.key, .meta] where !names.contains(needed.rawValue) {
+            throw .missing(needed)
+        }
+        var load = try SnapshotLoad(backend, progress: progress)
+        for bucket in Bucket.allCases { try copy(bucket, from: reader, to: &load) }
+        let unknown = names.filter { Bucket(rawValue: $0) == nil }
+        return try load.finish(size: reader.size, ignoredBuckets: unknown)
+    }
+
+    private static func copy(
+        _ bucket: Bucket,
+        from reader: BoltReader,
+        to load: inout SnapshotLoad
+    ) throws(SnapshotError) {
+        var failure: SnapshotError?
+        do throws(BoltError) {
+            try reader.forEachRow(of: bucket.rawValue) { key, value in
+                do throws(SnapshotError) {
+                    try load.add(bucket, key, value)
+                    return true
+                } catch {
+                    failure = error
+                    return false
+                }
+            }
+        } catch {
+            throw .file(error)
+        }
+        if let failure { throw failure }
     }
 
     static let tooMuchMeta = SnapshotError.badMeta(key: "*", reason: "the bucket is too large")

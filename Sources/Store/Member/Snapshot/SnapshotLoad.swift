@@ -1,10 +1,8 @@
-import DiskIO
 import Keyspace
-import Storage
 
-/// One loading of a snapshot file into a backend.
+/// Fills an empty backend with a snapshot's rows. The `meta` bucket is committed last, so an
+/// unfinished load leaves no consistent index.
 struct SnapshotLoad {
-    private let reader: BoltReader
     private let backend: any Backend
     private var batch = WriteBatch(number: 1)
     private var rows = RecordRows()
@@ -17,33 +15,37 @@ struct SnapshotLoad {
     private static let batchBytes = 4 << 20
     private static let batchRows = 10_000
 
-    init(
-        _ file: any DiskFile,
-        _ backend: any Backend,
-        _ progress: @escaping (Int64) -> Void
-    ) throws(SnapshotError) {
+    init(_ backend: any Backend, progress: @escaping (Int64) -> Void) throws(SnapshotError) {
         self.backend = backend
         self.progress = progress
-        do {
-            reader = try BoltReader(file)
-        } catch {
-            throw .file(error)
-        }
+        for bucket in Bucket.allCases { try checkEmpty(bucket) }
     }
 
-    consuming func run() throws(SnapshotError) -> SnapshotSummary {
-        let names = reader.bucketNames
-        for needed in [Bucket.key, .meta] where !names.contains(needed.rawValue) {
-            throw .missing(needed)
+    mutating func add(
+        _ bucket: Bucket,
+        _ key: Span<UInt8>,
+        _ value: Span<UInt8>
+    ) throws(SnapshotError) {
+        switch bucket {
+        case .key: try append(key, value)
+        case .meta:
+            guard meta.add([UInt8](copying: key), [UInt8](copying: value)) else {
+                throw SnapshotFile.tooMuchMeta
+            }
+        default: write(bucket, [UInt8](copying: key), [UInt8](copying: value))
         }
-        for bucket in Bucket.allCases { try checkEmpty(bucket) }
-        for bucket in Bucket.allCases where bucket != .meta { try copy(bucket) }
-        try readMeta()
+        try commitIfLarge()
+    }
+
+    mutating func finish(
+        size: Int64,
+        ignoredBuckets: [String]
+    ) throws(SnapshotError) -> SnapshotSummary {
         let summary = try meta.summary(
-            size: reader.size,
+            size: size,
             lastRow: rows.previous,
             versionCount: versionCount,
-            ignoredBuckets: names.filter { Bucket(rawValue: $0) == nil }
+            ignoredBuckets: ignoredBuckets
         )
         for row in meta.rows { write(.meta, row.key, row.value) }
         do throws(BackendError) {
@@ -66,46 +68,6 @@ struct SnapshotLoad {
             throw .backend(error)
         }
         guard isEmpty else { throw .notEmpty(bucket) }
-    }
-
-    private mutating func copy(_ bucket: Bucket) throws(SnapshotError) {
-        try forEachRow(of: bucket) { load, key, value throws(SnapshotError) in
-            if bucket == .key {
-                try load.append(key, value)
-            } else {
-                load.write(bucket, [UInt8](copying: key), [UInt8](copying: value))
-            }
-            try load.commitIfLarge()
-        }
-    }
-
-    private mutating func readMeta() throws(SnapshotError) {
-        try forEachRow(of: .meta) { load, key, value throws(SnapshotError) in
-            guard load.meta.add([UInt8](copying: key), [UInt8](copying: value)) else {
-                throw SnapshotFile.tooMuchMeta
-            }
-        }
-    }
-
-    private mutating func forEachRow(
-        of bucket: Bucket,
-        _ body: (inout SnapshotLoad, Span<UInt8>, Span<UInt8>) throws(SnapshotError) -> Void
-    ) throws(SnapshotError) {
-        var failure: SnapshotError?
-        do throws(BoltError) {
-            try reader.forEachRow(of: bucket.rawValue) { key, value in
-                do throws(SnapshotError) {
-                    try body(&self, key, value)
-                    return true
-                } catch {
-                    failure = error
-                    return false
-                }
-            }
-        } catch {
-            throw .file(error)
-        }
-        if let failure { throw failure }
     }
 
     /// Takes a version of a key.

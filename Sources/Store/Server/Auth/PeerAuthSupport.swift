@@ -28,13 +28,8 @@ final class PeerAuthSupport {
             || headers.first(name: "User-Agent")?.hasPrefix("Go-http-client") == true
     }
 
-    func note(_ head: HTTPRequestHead) {
-        guard head.uri.hasPrefix("/raft"), let sender = head.headers.first(name: "X-Server-From"),
-            let peer = MemberID(hex: sender),
-            loop.transport.link(to: peer) != nil,
-            loop.transport.identity.incompatibility(of: head.headers) == nil
-        else { return }
-        isSupported[peer] = Self.isAnnounced(in: head.headers)
+    func note(_ headers: HTTPHeaders, from peer: MemberID) {
+        isSupported[peer] = Self.isAnnounced(in: headers)
     }
 
     /// Calls back with the reason why users, roles and the enabled flag must not change now.

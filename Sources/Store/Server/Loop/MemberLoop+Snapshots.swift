@@ -14,12 +14,14 @@ extension MemberLoop {
         guard let link = transport.link(to: peer), let place = link.addresses.current else {
             return member.snapshotSent(to: peer, failed: true)
         }
+        let isStreamed = link.acceptsStreamedSnapshots
         let transfer: SnapshotTransfer
         do throws(BackendError) {
             transfer = SnapshotTransfer(
                 message: message,
                 view: try backend.backend.openView(),
-                databaseSize: backend.backend.sizeOnDisk,
+                databaseSize: isStreamed ? backend.backend.sizeInUse : backend.backend.sizeOnDisk,
+                isStreamed: isStreamed,
                 place: place,
                 dialer: transport.dialer,
                 identity: transport.identity,
@@ -39,7 +41,10 @@ extension MemberLoop {
                     link.metrics.bytesSent += Int(size)
                     finish(true)
                     link.snapshotBackoff = SnapshotBackoff()
-                    self.logger.info("sent database snapshot", metadata: ["to": "\(peer)"])
+                    self.logger.info(
+                        "sent database snapshot",
+                        metadata: ["to": "\(peer)", "format": isStreamed ? "row-stream" : "bbolt"]
+                    )
                     sender.snapshotSent(to: peer, failed: false)
                 case .failure(let error):
                     finish(false)
@@ -60,9 +65,11 @@ extension MemberLoop {
     }
 
     /// Returns a receiver for a peer's snapshot, or nil if the member cannot accept one now.
-    func receiveSnapshot() throws(DiskError) -> SnapshotReceiver? {
-        guard !isIdle, let file = try installer.beginReceiving(in: spool) else { return nil }
-        return SnapshotReceiver(self, file)
+    func receiveSnapshot(
+        _ createSink: () throws(DiskError) -> any SnapshotSink
+    ) throws(DiskError) -> SnapshotReceiver? {
+        guard !isIdle, let sink = try installer.beginReceiving(createSink) else { return nil }
+        return SnapshotReceiver(self, sink)
     }
 
     /// The incoming transfer has finished or failed.

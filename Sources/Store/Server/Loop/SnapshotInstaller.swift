@@ -24,12 +24,14 @@ final class SnapshotInstaller {
 
     var isReopening: Bool { closing != nil }
 
-    /// Creates the file for an incoming snapshot. Returns nil while another one is in progress.
-    func beginReceiving(in spool: SnapshotSpool) throws(DiskError) -> (any DiskFile)? {
+    /// Creates the sink for an incoming snapshot. Returns nil while another one is in progress.
+    func beginReceiving(
+        _ createSink: () throws(DiskError) -> any SnapshotSink
+    ) throws(DiskError) -> (any SnapshotSink)? {
         guard !isReceiving else { return nil }
-        let file = try spool.create()
+        let sink = try createSink()
         isReceiving = true
-        return file
+        return sink
     }
 
     /// Admits the next snapshot, unless Raft accepted this one: the WAL then depends on the

@@ -34,12 +34,12 @@ final class PeerEndpoints {
         var stream: (writer: StreamWriter, peer: MemberID)?
         return HTTPExchange(
             onHead: { head, channel in
-                self.authSupport.note(head)
+                self.noteCapabilities(of: head)
                 if head.uri.hasPrefix("/raft/stream/") {
                     stream = self.openStream(head, channel)
                     return .takenOver
                 }
-                if head.uri.hasPrefix("/raft/snapshot") {
+                if head.uri.hasPrefix("/raft/snapshot") || head.uri == StreamedSnapshot.path {
                     return self.takeSnapshot(head)
                 }
                 guard Self.path(of: head) == "/raft" else {
@@ -62,6 +62,16 @@ final class PeerEndpoints {
                 if let stream { self.loop.transport.link(to: stream.peer)?.detach(stream.writer) }
             }
         )
+    }
+
+    /// A joining member opens no stream before it has a snapshot, so every Raft request counts.
+    private func noteCapabilities(of head: HTTPRequestHead) {
+        guard head.uri.hasPrefix("/raft"), let sender = head.headers.first(name: "X-Server-From"),
+            let peer = MemberID(hex: sender), let link = loop.transport.link(to: peer),
+            identity.incompatibility(of: head.headers) == nil
+        else { return }
+        authSupport.note(head.headers, from: peer)
+        link.acceptsStreamedSnapshots = head.headers.contains(name: StreamedSnapshot.supportHeader)
     }
 
     // MARK: Streams
@@ -188,14 +198,27 @@ final class PeerEndpoints {
         let urls = StreamHandshake.urls(of: head.headers)
         if let sender, !urls.isEmpty { loop.transport.addRemote(sender, urls: urls) }
         do throws(DiskError) {
-            guard let receiver = try loop.receiveSnapshot() else {
+            let receiver = try loop.receiveSnapshot { () throws(DiskError) in try sink(for: head) }
+            guard let receiver else {
                 let text = "another snapshot is being received"
                 return .answer(.error(.internalServerError, text, headers))
             }
-            receiver.senderEnforcesAuth = PeerAuthSupport.isAnnounced(in: head.headers)
             return .stream(to: receiver)
         } catch {
             return .answer(.error(.internalServerError, "\(error)", headers))
         }
+    }
+
+    private func sink(for head: HTTPRequestHead) throws(DiskError) -> any SnapshotSink {
+        guard head.uri == StreamedSnapshot.path else {
+            return try SpooledSnapshot(
+                in: loop.spool,
+                for: loop.replica.store,
+                senderEnforcesAuth: PeerAuthSupport.isAnnounced(in: head.headers)
+            )
+        }
+        let size = head.headers.first(name: StreamedSnapshot.sizeHeader).flatMap { Int64($0) }
+        try loop.spool.checkSpace(for: size ?? 0)
+        return StreamedSnapshot(for: loop.replica.store)
     }
 }

@@ -20,6 +20,8 @@ final class PeerLink {
     private let events: PeerEvents
     let metrics: PeerMetrics
     var snapshotBackoff = SnapshotBackoff()
+    /// As of the peer's latest request.
+    var acceptsStreamedSnapshots = false
     private var nextProbe = NIODeadline.distantPast
 
     init(

@@ -1,4 +1,3 @@
-import DiskIO
 import EtcdProto
 import Keyspace
 import Logging
@@ -8,32 +7,31 @@ import NIOHTTP1
 import NIOPosix
 import Raft
 
-/// Takes one `POST /raft/snapshot`: the message first, which Raft must have a use for, then the
-/// file, which is written down, checked and loaded beside the keyspace before Raft is asked.
+/// Takes one snapshot from a peer: the message first, which Raft must have a use for, then the data,
+/// which is checked and loaded beside the keyspace before Raft is asked.
 final class SnapshotReceiver {
     private let loop: MemberLoop
-    private let file: any DiskFile
+    private let sink: any SnapshotSink
     private var gathered = ByteBuffer()
     private var message: Message?
     /// Set while a snapshot that the member needs is in transfer.
     private var onFinish: ((Bool) -> Void)?
-    private var offset: Int64 = 0
     private var isWriting = false
     private var failure: HTTPAnswer?
     private var end: ((HTTPAnswer) -> Void)?
+    private var isAccepted = false
     private var isOver = false
     private var isReleased = false
     /// Asks for more of the body, when what came before is written.
     var onReadable: (() -> Void)?
-    var senderEnforcesAuth = false
 
     private static let maxMessageBytes = 64 << 20
-    /// So much of the file waits in memory to be written.
+    /// So much of the data waits in memory to be written.
     private static let maxGatheredBytes = 1 << 20
 
-    init(_ loop: MemberLoop, _ file: any DiskFile) {
+    init(_ loop: MemberLoop, _ sink: any SnapshotSink) {
         self.loop = loop
-        self.file = file
+        self.sink = sink
     }
 
     /// Takes a piece of the body. False: no more, until `onReadable`.
@@ -71,9 +69,17 @@ final class SnapshotReceiver {
     private func releaseIfDone() {
         guard isOver, !isWriting, !isReleased else { return }
         isReleased = true
-        loop.snapshotReceived()
-        let (spool, file) = (loop.spool, file)
-        NIOThreadPool.singleton.submit { _ in spool.discard(file) }
+        let (sink, store) = (sink, loop.replica.store)
+        guard !isAccepted else {
+            loop.snapshotReceived()
+            return NIOThreadPool.singleton.submit { _ in sink.close() }
+        }
+        // The next snapshot uses the same directory, so it has to wait for this.
+        let discard: @Sendable () throws -> Void = {
+            sink.close()
+            try store.discard()
+        }
+        work(discard) { _ in self.loop.snapshotReceived() }
     }
 
     private func readMessage() {
@@ -112,10 +118,9 @@ final class SnapshotReceiver {
         if failure == nil, message != nil, gathered.readableBytes > 0 {
             let bytes = gathered.readBytes(length: gathered.readableBytes) ?? []
             gathered.clear()
-            let (file, offset) = (file, offset)
-            self.offset += Int64(bytes.count)
+            let sink = sink
             senderMetrics?.bytesReceived += bytes.count
-            work({ try file.write(bytes, at: offset) }) { _ in
+            work({ try sink.write(bytes) }) { _ in
                 self.onReadable?()
                 self.writeNext()
             }
@@ -136,15 +141,11 @@ final class SnapshotReceiver {
             fail(.badRequest, "request body ends before the snapshot data")
             return answer()
         }
-        let (file, store, isEnforced) = (file, loop.replica.store, senderEnforcesAuth)
-        let prepare: @Sendable () throws -> Void = {
-            if !isEnforced { try IgnoredAuth.check(snapshot: file) }
-            try store.prepare(file, as: expected)
-        }
-        work(prepare) { isLoaded in
-            if !isLoaded || self.loop.install(message) { return answer() }
-            // It came too late to be of use.
-            self.work({ try store.discard() }) { _ in answer() }
+        let sink = sink
+        work({ try sink.finish(as: expected) }) { isLoaded in
+            // It may have come too late to be of use.
+            self.isAccepted = isLoaded && self.loop.install(message)
+            answer()
         }
     }
 

@@ -69,16 +69,27 @@ final class SnapshotSpool: Sendable {
         in directory: String,
         size: Int64
     ) throws(DiskError) -> any DiskFile {
-        guard try disk.freeSpace(directory) >= size + SnapshotSpool.reserve else {
+        try checkSpace(for: size, in: directory)
+        return try disk.open("\(directory)/\(name)", .create)
+    }
+
+    /// Throws `.noSpace` unless a copy of the database would leave room for the log.
+    func checkSpace(for size: Int64, in place: String? = nil) throws(DiskError) {
+        let directory = place ?? directory
+        guard try disk.freeSpace(directory) - SnapshotSpool.reserve >= size else {
             let reason = "not enough free space for a \(size >> 20) MiB copy of the database"
             throw DiskError(.noSpace, "write a snapshot to", directory, reason: reason)
         }
-        return try disk.open("\(directory)/\(name)", .create)
     }
 
     /// Closes and removes a file of it. What cannot be removed goes at the next start.
     func discard(_ file: any DiskFile) {
-        file.close()
         _ = try? disk.remove(file.path)
+        // Freeing gigabytes at once would delay the log's syncs. Closing frees whatever is left.
+        let step: Int64 = 32 << 20
+        for size in stride(from: ((try? file.size()) ?? 0) - step, to: 0, by: -Int(step)) {
+            try? file.truncate(to: size)
+        }
+        file.close()
     }
 }

@@ -8,16 +8,16 @@ import NIOHTTP1
 import NIOPosix
 import Raft
 
-/// Sends the keyspace to a follower that the log cannot help any more: `POST /raft/snapshot`, the
-/// body of which is the message's length (8 bytes, big-endian), the message, and a bbolt file.
+/// Sends the keyspace to a follower that the log cannot help any more. The request's body is the
+/// message's length (8 bytes, big-endian), the message, and a `SnapshotStream`.
 ///
-/// The file is written first, so that the view of the keyspace, which keeps old pages from being
-/// used again, is held no longer than the disk needs.
+/// etcd and older releases get a bbolt file instead, which has to be written first.
 struct SnapshotTransfer: Sendable {
     /// What Raft wants to say; the snapshot in it is completed with what the file holds.
     let message: Message
     let view: any BackendView
     let databaseSize: Int64
+    let isStreamed: Bool
     let place: PeerAddresses.Place
     let dialer: PeerDialer
     let identity: PeerIdentity
@@ -30,7 +30,7 @@ struct SnapshotTransfer: Sendable {
         case stalled
     }
 
-    private static let pieceBytes = 128 << 10
+    private static let pieceBytes = 512 << 10
     /// How long the peer may accept no more of the body.
     private static let writeTimeout = TimeAmount.seconds(30)
 
@@ -42,29 +42,47 @@ struct SnapshotTransfer: Sendable {
     /// Returns the size of the snapshot once the peer has taken it.
     func run() async throws -> Int64 {
         let pool = NIOThreadPool.singleton
+        // The last view of a replaced database frees its file, which takes time.
+        defer { pool.submit { _ in view.close() } }
+        // etcd 3.5 knows of members from the message alone, so it has to fit the rows.
+        let members = try await pool.runIfActive { try Membership(restoring: view).v2Store }
+        return isStreamed ? try await sendRows(members) : try await sendFile(members)
+    }
+
+    private func sendRows(_ members: [UInt8]) async throws -> Int64 {
+        let encoder = SnapshotStream.Encoder(view)
+        let snapshot = try await NIOThreadPool.singleton.runIfActive {
+            try encoder.snapshot(data: members)
+        }
+        return try await post(snapshot, fileSize: nil) { _ in
+            try encoder.next(size: Self.pieceBytes)
+        }
+    }
+
+    private func sendFile(_ members: [UInt8]) async throws -> Int64 {
+        let pool = NIOThreadPool.singleton
         let file = try await pool.runIfActive {
             try spool.createOutgoing(databaseSize: databaseSize)
         }
-        defer { spool.discard(file) }
-        let (summary, members) = try await pool.runIfActive {
+        defer { pool.submit { _ in spool.discard(file) } }
+        let summary = try await pool.runIfActive {
+            // An open view keeps old pages from being used again.
             defer { view.close() }
-            // etcd 3.5 knows of members from the message alone, so it has to fit the rows.
-            return (
-                try SnapshotFile.write(view, to: file),
-                try Membership(restoring: view).v2Store
-            )
+            return try SnapshotFile.write(view, to: file)
         }
-        try await post(file, summary, members)
-        return summary.size
+        return try await post(summary.snapshot(data: members), fileSize: summary.size) { offset in
+            try file.read(at: offset, count: Self.pieceBytes)
+        }
     }
 
+    /// Sends what `read` returns, until that is empty. Returns its size.
     private func post(
-        _ file: any DiskFile,
-        _ summary: SnapshotSummary,
-        _ members: [UInt8]
-    ) async throws {
+        _ snapshot: Snapshot,
+        fileSize: Int64?,
+        _ read: @escaping @Sendable (_ offset: Int64) throws -> [UInt8]
+    ) async throws -> Int64 {
         var message = message
-        message.snapshot = summary.snapshot(data: members)
+        message.snapshot = snapshot
         let encoded = message.encoded()
         var start = ByteBuffer()
         start.writeInteger(UInt64(encoded.count))
@@ -77,41 +95,39 @@ struct SnapshotTransfer: Sendable {
             answer.fail(error)
             throw error
         }
-        do {
-            try await probeOften(channel)
-            let length = Int64(start.readableBytes) + summary.size
-            try await write(.head(request(length)), to: channel)
-            try await write(.body(.byteBuffer(start)), to: channel)
-            var offset: Int64 = 0
-            while offset < summary.size {
-                let piece = try await NIOThreadPool.singleton.runIfActive { [offset] in
-                    try file.read(at: offset, count: Self.pieceBytes)
-                }
-                offset += Int64(piece.count)
-                try await write(.body(.byteBuffer(ByteBuffer(bytes: piece))), to: channel)
+        defer { channel.close(promise: nil) }
+        try await probeOften(channel)
+        let length = fileSize.map { Int64(start.readableBytes) + $0 }
+        try await write(.head(request(length)), to: channel)
+        try await write(.body(.byteBuffer(start)), to: channel)
+        var offset: Int64 = 0
+        while true {
+            let piece = try await NIOThreadPool.singleton.runIfActive { [offset] in
+                try read(offset)
             }
-            try await write(.end(nil), to: channel)
-            let timeout = Self.loadTimeout(for: summary.size)
-            let status = try await within(timeout, answer.futureResult, channel)
-            guard status == .noContent else { throw Failure.refused(status) }
-        } catch {
-            channel.close(promise: nil)
-            throw error
+            if piece.isEmpty { break }
+            offset += Int64(piece.count)
+            try await write(.body(.byteBuffer(ByteBuffer(bytes: piece))), to: channel)
         }
-        channel.close(promise: nil)
+        try await write(.end(nil), to: channel)
+        let status = try await within(Self.loadTimeout(for: offset), answer.futureResult, channel)
+        guard status == .noContent else { throw Failure.refused(status) }
+        return offset
     }
 
-    private func request(_ length: Int64) -> HTTPRequestHead {
+    /// A file's length is known, and a stream's is not.
+    private func request(_ length: Int64?) -> HTTPRequestHead {
         var headers = identity.headers()
         headers.add(name: "Host", value: place.authority)
         headers.add(name: "Content-Type", value: "application/octet-stream")
-        headers.add(name: "Content-Length", value: "\(length)")
-        return HTTPRequestHead(
-            version: .http1_1,
-            method: .POST,
-            uri: "/raft/snapshot",
-            headers: headers
-        )
+        if let length {
+            headers.add(name: "Content-Length", value: "\(length)")
+        } else {
+            headers.add(name: "Transfer-Encoding", value: "chunked")
+            headers.add(name: StreamedSnapshot.sizeHeader, value: "\(databaseSize)")
+        }
+        let path = isStreamed ? StreamedSnapshot.path : "/raft/snapshot"
+        return HTTPRequestHead(version: .http1_1, method: .POST, uri: path, headers: headers)
     }
 
     private func connect(

@@ -48,7 +48,7 @@ final class Assembly {
         loop = MemberLoop(
             eventLoop: plan.eventLoop,
             replica: replica,
-            reopen: { () throws(Fatal) in try Replica(opening: plan) },
+            reopen: { () throws(Fatal) in try Replica(opening: plan, checksPages: false) },
             identity: PeerIdentity(
                 memberID: identity.memberID,
                 clusterID: identity.clusterID,

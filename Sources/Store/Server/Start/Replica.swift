@@ -16,13 +16,17 @@ struct Replica {
     let log: LogWriter
     let backend: BackendThread
 
-    /// - Parameter isForced: this member becomes all of its cluster before it is opened.
-    init(opening plan: Assembly.Plan, isForced: Bool = false) throws(Fatal) {
+    /// - Parameters:
+    ///   - isForced: this member becomes all of its cluster before it is opened.
+    ///   - checksPages: false for files that this process has checked or written.
+    init(opening plan: Assembly.Plan, isForced: Bool = false, checksPages: Bool = true)
+        throws(Fatal)
+    {
         let settings = plan.settings
         let mapSize = Quota.mapSize(configured: settings.quotaBackendBytes)
         let store = StoreDirectories(in: plan.directory.member, on: plan.disk) {
             directory throws(BackendError) in
-            try LMDBBackend(directory: directory, mapSize: mapSize)
+            try LMDBBackend(directory: directory, mapSize: mapSize, checksPages: checksPages)
         }
         self.store = store
         let (rows, keyspace, found) = try Self.open(store, plan)
