@@ -34,7 +34,7 @@ let programs: [Target] = [
         name: "etcd-operator",
         dependencies: [
             "AdoptionPlan", "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs",
-            "BuildCommit",
+            "BuildCommit", "CLinux",
             "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "EtcdAdmin",
             "EtcdClient", "KubernetesAPI", "KubernetesRuntime", "Machine", "MachineOperator",
             "MachinePorts", "OperatorMetrics", "Planning", "StateFiles", "StatusPage",
@@ -54,7 +54,7 @@ let store: [Target] = [
         name: "Keyspace",
         dependencies: ["Checksum", "EtcdProto", "PlainText", "ProtobufWire", protobuf]
     ),
-    .target(name: "LMDBStore", dependencies: ["CLMDB", "Keyspace"]),
+    .target(name: "LMDBStore", dependencies: ["CLinux", "CLMDB", "Keyspace", "Storage"]),
     .target(
         name: "Member",
         dependencies: [

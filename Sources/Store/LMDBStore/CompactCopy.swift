@@ -1,6 +1,9 @@
 internal import CLMDB
+internal import CLinux
 internal import Glibc
 internal import Keyspace
+internal import Storage
+internal import Synchronization
 
 /// How LMDB's file loses what is not used any more: a copy without it takes its place.
 ///
@@ -34,13 +37,65 @@ struct CompactCopy {
         guard descriptor >= 0 else {
             throw LMDBEnvironment.error(errno, "create a defragmented copy", copy)
         }
-        var code = unsafe mdb_env_copyfd2(environment.pointer, descriptor, UInt32(MDB_CP_COMPACT))
+        var code = Self.copy(environment, to: descriptor)
         if code == 0, fsync(descriptor) != 0 { code = errno }
         if Glibc.close(descriptor) != 0, code == 0 { code = errno }
         if code != 0 {
             try discard()
             throw LMDBEnvironment.error(code, "write a defragmented copy", copy)
         }
+    }
+
+    /// LMDB writes faster than a disk, and a backlog of gigabytes would delay the log's syncs. So the
+    /// copy passes through a socket, whose reader waits for the disk. Returns an error number or 0.
+    private static func copy(_ environment: LMDBEnvironment, to file: Int32) -> Int32 {
+        var ends: [Int32] = [0, 0]
+        let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
+        guard unsafe socketpair(AF_UNIX, type, 0, &ends) == 0 else { return errno }
+        let (reader, writer) = (ends[0], ends[1])
+        let failure = Mutex<Int32>(0)
+        let thread = SystemThread(name: "defragment") {
+            let code = drain(reader, into: file)
+            _ = Glibc.close(reader)
+            failure.withLock { $0 = code }
+        }
+        let code = unsafe mdb_env_copyfd2(environment.pointer, writer, UInt32(MDB_CP_COMPACT))
+        _ = Glibc.close(writer)
+        thread.join()
+        let drained = failure.withLock { $0 }
+        return drained != 0 ? drained : code
+    }
+
+    private static func drain(_ socket: Int32, into file: Int32) -> Int32 {
+        var piece = [UInt8](repeating: 0, count: 1 << 20)
+        var failure: Int32 = 0
+        var unsynced = 0
+        while true {
+            let count = unsafe recv(socket, &piece, piece.count, Int32(MSG_WAITALL))
+            if count < 0, errno == EINTR { continue }
+            guard count > 0 else { return count < 0 ? errno : failure }
+            // Read on after an error: on a broken socket, LMDB waits for a SIGPIPE that may not come.
+            guard failure == 0 else { continue }
+            failure = write(piece[..<count], to: file)
+            // Only a hint: the next sync reports errors.
+            _ = clinux_start_writeback(file)
+            unsynced += count
+            guard failure == 0, unsynced >= 16 << 20 else { continue }
+            unsynced = 0
+            if fdatasync(file) != 0 { failure = errno }
+        }
+    }
+
+    private static func write(_ bytes: ArraySlice<UInt8>, to file: Int32) -> Int32 {
+        var rest = bytes
+        while !rest.isEmpty {
+            let count = unsafe rest.withUnsafeBytes {
+                unsafe Glibc.write(file, $0.baseAddress, $0.count)
+            }
+            if count < 0, errno != EINTR { return errno }
+            rest = rest.dropFirst(max(count, 0))
+        }
+        return 0
     }
 
     func adopt() throws(BackendError) {

@@ -2,12 +2,12 @@ import Glibc
 import Raft
 
 /// A thread of the operating system, for work that blocks on the disk.
-final class SystemThread: Sendable {
+package final class SystemThread: Sendable {
     private let thread: pthread_t
 
     /// Starts it. A system without room for a thread at start cannot run a member: that stops the
     /// process. Names longer than 15 bytes are cut, as the kernel demands.
-    init(name: String, _ body: @escaping @Sendable () -> Void) {
+    package init(name: String, _ body: @escaping @Sendable () -> Void) {
         let start = unsafe Unmanaged.passRetained(Start(name: name, body: body))
         var thread = pthread_t()
         let failed = unsafe pthread_create(
@@ -27,7 +27,7 @@ final class SystemThread: Sendable {
     }
 
     /// Waits for its end; once.
-    func join() {
+    package func join() {
         invariant(
             pthread_equal(thread, pthread_self()) == 0,
             "a thread cannot join itself"
