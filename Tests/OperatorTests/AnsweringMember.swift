@@ -21,6 +21,7 @@ final class AnsweringMember: Sendable {
         /// The token that Authenticate issues and that every other method but Txn requires, as in
         /// etcd 3.5.28 and later. Nil: authentication is disabled.
         var token: String?
+        var loginDelay = TimeAmount.zero
 
         /// A member of id 7 in cluster 9 that leads alone.
         init() {
@@ -36,6 +37,7 @@ final class AnsweringMember: Sendable {
 
     private struct Router: GRPCRouter {
         let answers: Answers
+        let eventLoop: any EventLoop
 
         func method(_ path: String) -> GRPCMethod? {
             let method = path.split(separator: "/").last.map(String.init) ?? ""
@@ -67,7 +69,13 @@ final class AnsweringMember: Sendable {
                     default: answers.alarms
                     }
                 let bytes: [UInt8]? = try? answer.serializedBytes()
-                call.respond(ByteBuffer(bytes: bytes ?? []))
+                let response = ByteBuffer(bytes: bytes ?? [])
+                guard method == "Authenticate", answers.loginDelay > .zero else {
+                    return call.respond(response)
+                }
+                eventLoop.assumeIsolated().scheduleTask(in: answers.loginDelay) {
+                    call.respond(response)
+                }
             }
         }
     }
@@ -87,10 +95,10 @@ final class AnsweringMember: Sendable {
     ) async throws {
         var answers = Answers()
         change(&answers)
-        let router = Router(answers: answers)
         let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .childChannelInitializer { channel in
+            .childChannelInitializer { [answers] channel in
                 channel.eventLoop.makeCompletedFuture {
+                    let router = Router(answers: answers, eventLoop: channel.eventLoop)
                     let handler = GRPCServerHandler(configuration: .init(router: router))
                     try channel.pipeline.syncOperations.addHandler(handler)
                 }

@@ -3,6 +3,7 @@ import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import GRPC
+import NIOCore
 import NIOPosix
 import Planning
 import SwiftProtobuf
@@ -64,6 +65,21 @@ import Testing
                 #expect(probes.map(\.isLearner) == [true, false])
                 #expect(later?.verdict == .serving)
             }
+        }
+    }
+
+    @Test func `a login that takes longer than a probe is finished for a later one`() async throws {
+        let slow = { (answers: inout Answers) in
+            Self.voter(&answers)
+            answers.loginDelay = .seconds(3)
+        }
+        try await AnsweringMember.with(slow) { member in
+            let members = makeMembers(hasCredentials: true)
+            let first = await members.look(at: [member.url]).first?.probe
+            let later = await members.lookAfterLogin(at: [member.url]).first?.probe
+            await members.close()
+            #expect(first?.message.hasSuffix(EtcdClientError.slowLogin) == true)
+            #expect(later?.verdict == .serving)
         }
     }
 

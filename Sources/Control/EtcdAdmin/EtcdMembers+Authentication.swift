@@ -30,7 +30,7 @@ extension EtcdMembers {
         var login = Login.notRequired
         var failure: MemberError?
         do throws(EtcdClientError) {
-            try await client.logIn(through: client, timeout: EtcdClient.defaultTimeout)
+            try await client.logIn(through: client, timeout: EtcdClient.passwordTimeout)
             if await client.isIntroduced {
                 // Only the root role may list users.
                 let request = AuthUserListRequest()
@@ -60,7 +60,7 @@ extension EtcdMembers {
         let client = temporaryClient(of: url, as: admin)
         var failure: MemberError?
         do throws(EtcdClientError) {
-            try await client.logIn(through: client, timeout: EtcdClient.defaultTimeout)
+            try await client.logIn(through: client, timeout: EtcdClient.passwordTimeout)
             try await client.perform(change)
         } catch {
             failure = MemberError(error)
@@ -93,6 +93,7 @@ extension EtcdClient {
     }
 
     func perform(_ change: AuthChange) async throws(EtcdClientError) {
+        let timeout = EtcdClient.passwordTimeout
         switch change {
         case .addRootRole: try await addRole("root")
         case .addUser(let account):
@@ -101,13 +102,17 @@ extension EtcdClient {
             request.password = account.password
             // As etcdctl sends it.
             request.options = AuthpbUserAddOptions()
-            let _: AuthUserAddResponse = try await call("Auth/UserAdd", request)
+            let _: AuthUserAddResponse = try await call("Auth/UserAdd", request, timeout: timeout)
         case .setPassword(let account):
             var request = AuthUserChangePasswordRequest()
             request.name = account.name
             request.password = account.password
             let operation = "Auth/UserChangePassword"
-            let _: AuthUserChangePasswordResponse = try await call(operation, request)
+            let _: AuthUserChangePasswordResponse = try await call(
+                operation,
+                request,
+                timeout: timeout
+            )
         case .grantRootRole(let user): try await grantRole("root", to: user)
         case .enable:
             let _: AuthEnableResponse = try await call("Auth/AuthEnable", AuthEnableRequest())

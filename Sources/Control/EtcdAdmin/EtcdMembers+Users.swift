@@ -80,7 +80,7 @@ extension EtcdMembers: UserRequests {
         let client = temporaryClient(of: url, as: account)
         var failure: EtcdClientError?
         do throws(EtcdClientError) {
-            try await client.logIn(through: client, timeout: EtcdClient.defaultTimeout)
+            try await client.logIn(through: client, timeout: EtcdClient.passwordTimeout)
         } catch {
             failure = error
         }

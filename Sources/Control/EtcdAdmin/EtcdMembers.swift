@@ -42,6 +42,20 @@ package final class EtcdMembers: Members {
         return looks
     }
 
+    /// For a process that cannot try again later: waits while no member serves and logins are slow.
+    package func lookAfterLogin(at urls: [String]) async -> [MemberLook] {
+        let due = NIODeadline.now() + EtcdClient.passwordTimeout
+        while true {
+            let looks = await look(at: urls)
+            let isLoggingIn = looks.contains {
+                $0.probe.message.hasSuffix(EtcdClientError.slowLogin)
+            }
+            guard isLoggingIn, !looks.contains(where: \.probe.isServing), .now() < due,
+                (try? await Task.sleep(for: .milliseconds(200))) != nil
+            else { return looks }
+        }
+    }
+
     /// Runs the probes concurrently, and returns their results in the same order.
     private static func run(_ probes: [MemberProbe]) async -> [MemberLook] {
         await withTaskGroup(of: (Int, MemberLook).self) { group in

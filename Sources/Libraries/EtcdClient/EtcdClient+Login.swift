@@ -23,7 +23,7 @@ extension EtcdClient {
         // Somebody else may have been refused, and let in again, meanwhile.
         if token == held {
             do throws(GRPCStatus) {
-                token = try await token(of: user, by: due)
+                try await awaitLogin(as: user, until: due)
             } catch {
                 throw GRPCStatus(error.code, EtcdClientError.loginPrefix + error.message)
             }
@@ -38,6 +38,36 @@ extension EtcdClient {
                 .unavailable,
                 "\(EtcdClientError.loginPrefix)\(what) (\(error.message))"
             )
+        }
+    }
+
+    /// The login continues after `due`, and later requests share it. If each began its own, a slow
+    /// member would hash passwords for ever without issuing a token in time.
+    private func awaitLogin(as user: EtcdUser, until due: NIODeadline) async throws(GRPCStatus) {
+        let shared = login ?? Task { await renewToken(of: user) }
+        login = shared
+        let (outcomes, report) = AsyncStream.makeStream(of: GRPCStatus?.self)
+        Task { report.yield(await shared.value) }
+        let timer = Task {
+            // It is canceled only after the outcome has been taken.
+            try? await Task.sleep(for: .nanoseconds(max(0, (due - .now()).nanoseconds)))
+            report.yield(EtcdClient.late)
+        }
+        defer { timer.cancel() }
+        for await failure in outcomes {
+            if let failure { throw failure }
+            return
+        }
+        throw GRPCStatus(.cancelled, "context canceled")
+    }
+
+    private func renewToken(of user: EtcdUser) async -> GRPCStatus? {
+        defer { login = nil }
+        do throws(GRPCStatus) {
+            token = try await token(of: user, by: .now() + EtcdClient.passwordTimeout)
+            return nil
+        } catch {
+            return error
         }
     }
 
@@ -66,9 +96,9 @@ extension EtcdClient {
     }
 
     /// What a stream begins with. It would be refused only at its end, so a token is had before.
-    func introduction(by due: NIODeadline) async throws(GRPCStatus) -> Metadata {
+    func introduction() async throws(GRPCStatus) -> Metadata {
         guard let user = try currentUser() else { return [:] }
-        token = try await token(of: user, by: due)
+        token = try await token(of: user, by: .now() + EtcdClient.passwordTimeout)
         return EtcdClient.metadata(token)
     }
 

@@ -30,8 +30,8 @@ extension EtcdClient {
     package func snapshot(timeout: TimeAmount) async -> Result<SnapshotStream, EtcdClientError> {
         do throws(GRPCStatus) {
             let request = try encode(SnapshotRequest())
+            let metadata = try await introduction()
             let due = NIODeadline.now() + EtcdClient.defaultTimeout
-            let metadata = try await introduction(by: due)
             let connection = try await connected(by: due)
             let path = "/etcdserverpb.\(SnapshotStream.operation)"
             let stream = await connection.stream(path, metadata: metadata, timeout: timeout)

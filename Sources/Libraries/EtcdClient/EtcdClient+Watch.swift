@@ -20,8 +20,8 @@ extension EtcdClient {
         request.createRequest.fragment = true
         do throws(GRPCStatus) {
             let bytes = try encode(request)
+            var metadata = try await introduction()
             let due = NIODeadline.now() + EtcdClient.defaultTimeout
-            var metadata = try await introduction(by: due)
             // A member that is cut off from the others would say nothing for ever.
             metadata.add("hasleader", "true")
             let connection = try await connected(by: due)

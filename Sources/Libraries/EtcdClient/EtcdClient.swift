@@ -17,6 +17,8 @@ package actor EtcdClient {
     let user: EtcdUser.Source?
     /// What the member knows the user by; nil while it has not asked who that is.
     var token: String?
+    /// The login in progress, which returns its failure.
+    var login: Task<GRPCStatus?, Never>?
     private var connection: GRPCConnection?
     private var isClosed = false
     /// The last try to connect, for all that need the connection meanwhile.
@@ -24,6 +26,8 @@ package actor EtcdClient {
 
     /// How long an operation may take if the caller does not say.
     package static let defaultTimeout = TimeAmount.seconds(5)
+    /// For a request that hashes a password, which takes seconds on a member that is short of CPU.
+    package static let passwordTimeout = TimeAmount.seconds(20)
 
     /// A client of an endpoint such as `http://127.0.0.1:2379`. A malformed one shows in the first
     /// operation.
@@ -50,6 +54,7 @@ package actor EtcdClient {
     /// Ends the connection after the operations in flight; later operations fail.
     package func close() async {
         isClosed = true
+        login?.cancel()
         let last = connection
         connection = nil
         // What it makes is closed as soon as nobody holds it.

@@ -24,6 +24,8 @@ package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertib
     package var isLoginFailure: Bool { status.message.hasPrefix(EtcdClientError.loginPrefix) }
 
     static let loginPrefix = "cannot log in: "
+    /// The message of a request that timed out during its login.
+    package static let slowLogin = loginPrefix + "context deadline exceeded"
 
     /// The member accepted the TCP connection, but one side refused the TLS handshake or the member
     /// closed the connection before its HTTP/2 greeting. A timeout is not such a failure.
