@@ -29,8 +29,9 @@ package struct BackupJob: Sendable {
     }
 
     private let cluster: ClusterDirectory
-    private let directory: BackupDirectory
-    private let reader: SnapshotReader
+    let directory: BackupDirectory
+    let reader: SnapshotReader
+    private let throttle = Throttle()
     private let report: @Sendable (String) -> Void
 
     /// - Parameter report: Told what is being done, a few times a second at most.
@@ -55,6 +56,10 @@ package struct BackupJob: Sendable {
         defer { lock.release() }
         var memory = directory.memory().forStores(of: record.accepted.spec.backup)
         memory.tried = wallNow()
+        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        let urls = record.voters.map(\.clientURL)
+        let sampling = Task { [throttle] in await throttle.follow(urls, through: members) }
+        defer { sampling.cancel() }
         do throws(OperatorError) {
             let backup = try await take(order, of: record, &memory)
             memory.failures = 0
@@ -243,6 +248,7 @@ package struct BackupJob: Sendable {
             try targets.write { copy, _ throws(StoreError) in
                 try copy.add(backup, object, keys) { done in
                     tell("storing and verifying", done, of: total)
+                    throttle.block()
                 }
             }
         }
@@ -298,108 +304,6 @@ package struct BackupJob: Sendable {
         if !listings.isEmpty { contents = series.merge(listings, lost: contents.lost) }
         memory.take(contents, end)
         memory.survey(contents, of: record)
-    }
-
-    /// Takes what restores have saved into the store. What cannot be read stays, and keeps nothing
-    /// else from being stored: it is told, by its name.
-    private func storeSafety(
-        _ record: ClusterRecord,
-        _ fence: Fence,
-        _ ring: KeyRing,
-        _ targets: inout WriteSet
-    ) async throws(OperatorError) -> [String: String] {
-        let disk = directory.disk
-        let folder = directory.path + "/safety"
-        let names = try onDisk { () throws(DiskError) in
-            try disk.createDirectory(directory.spool)
-            return try disk.status(folder) == nil ? [] : try disk.list(folder)
-        }
-        var unsaved: [String: String] = [:]
-        for name in names where name.hasSuffix(".json") {
-            do throws(OperatorError) {
-                try await storeSafety(name, in: folder, record, fence, ring, &targets)
-            } catch {
-                // Where the store fails it fails for all.
-                if error.code == .store { throw error }
-                unsaved["safety/\(name.dropLast(5))"] = error.description
-            }
-        }
-        return unsaved
-    }
-
-    private func storeSafety(
-        _ name: String,
-        in folder: String,
-        _ record: ClusterRecord,
-        _ fence: Fence,
-        _ ring: KeyRing,
-        _ targets: inout WriteSet
-    ) async throws(OperatorError) {
-        let disk = directory.disk
-        let path = "\(folder)/\(name.dropLast(5)).db"
-        guard
-            let saved = try StateFile.load(
-                SafetyBackup.self,
-                at: "\(folder)/\(name)",
-                on: disk
-            ),
-            try onDisk({ () throws(DiskError) in try disk.status(path) }) != nil
-        else { return }
-        tell("storing the safety backup taken before restore \(saved.restore)")
-        let snapshot = try onDisk { () throws(DiskError) in try disk.open(path, .write) }
-        defer { snapshot.close() }
-        try checkRoom(for: try onDisk { () throws(DiskError) in try snapshot.size() })
-        if saved.hasHash == false {
-            try SnapshotTrailer.renew(in: snapshot)
-        } else if try !SnapshotTrailer.isThere(in: snapshot) {
-            try SnapshotTrailer.add(to: snapshot)
-        }
-        let backup = Backup.name(at: saved.time, random: .random(in: 0...UInt32.max))
-        let facts = try await reader.facts(of: path)
-        let packed = "\(directory.spool)/\(backup).object"
-        let object = try onDisk { () throws(DiskError) in try disk.open(packed, .create) }
-        defer {
-            object.close()
-            // The next try packs it anew, under another name.
-            try? disk.remove(packed)
-        }
-        let context = BackupSeries.sealContext(
-            of: record.cluster,
-            uid: record.uid,
-            incarnation: saved.incarnation,
-            name: backup
-        )
-        let sums = try Packing(snapshot: snapshot, object: object, ring: ring, context: context)
-            .run()
-        let manifest = Backup(
-            name: backup,
-            of: record.cluster,
-            uid: record.uid,
-            incarnation: saved.incarnation,
-            clusterID: saved.clusterID,
-            time: saved.time,
-            cause: .safety,
-            revision: facts.hashRevision,
-            compactRevision: facts.compactRevision,
-            hash: facts.hash,
-            member: saved.member,
-            etcdVersion: "",
-            epoch: fence.epoch,
-            snapshot: sums.snapshot,
-            object: sums.object,
-            keyID: ring.sealingKey,
-            resource: record.accepted.toKeep.tree
-        )
-        try storing { () throws(StoreError) in
-            try targets.write { copy, _ throws(StoreError) in
-                try copy.add(manifest, object, ring) { _ in }
-            }
-        }
-        try onDisk { () throws(DiskError) in
-            try disk.remove(path)
-            try disk.remove("\(folder)/\(name)")
-            if try disk.status(path + ".log") != nil { try disk.remove(path + ".log") }
-        }
     }
 
     /// What the store was away for when it was to be stored, if it is still worth it. A person who
@@ -459,7 +363,10 @@ package struct BackupJob: Sendable {
             let what = "cannot get the auth revision from \(source.member)"
             throw OperatorError(.member, what)
         }
-        let copied = try await source.copy(to: snapshot, members) { tell($0) }
+        let copied = try await source.copy(to: snapshot, members) { done, total in
+            tell("copying from \(source.member)", done, of: total)
+            await throttle.pause()
+        }
         let object = try onDisk { () throws(DiskError) in
             try directory.disk.open("\(directory.spool)/\(name).object", .create)
         }
@@ -476,7 +383,7 @@ package struct BackupJob: Sendable {
             bufferingPolicy: .bufferingNewest(1)
         )
         // Not during the copy: the member's own snapshot file may be on this disk until then.
-        async let packed = packing.runOnThread(known: copied, progress: sink)
+        async let packed = packing.runOnThread(known: copied, throttle, progress: sink)
         let facts = try await reader.facts(of: path)
         let witness = try await source.confirm(facts, members)
         await members.close()
@@ -522,7 +429,7 @@ package struct BackupJob: Sendable {
         return (backup, object)
     }
 
-    private func checkRoom(for size: Int64) throws(OperatorError) {
+    func checkRoom(for size: Int64) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try directory.disk.checkRoom(for: size, to: "stage a backup in", directory.spool)
         }
@@ -540,14 +447,14 @@ package struct BackupJob: Sendable {
         try onDisk { () throws(DiskError) in try directory.disk.removeAll(directory.spool) }
     }
 
-    private func tell(_ what: String) {
+    func tell(_ what: String) {
         directory.tell(what)
         report(what)
     }
 
     private func tell(_ what: String, _ done: Int64, of total: Int64) {
         guard let text = pace.text(what, done, of: total) else { return }
-        tell(text)
+        tell(throttle.isLimiting ? text + " (slowed down for clients' writes)" : text)
     }
 
     private let pace = Pace()
@@ -555,7 +462,7 @@ package struct BackupJob: Sendable {
 
 extension EtcdCluster {
     /// What a backup says of its cluster. Manifests are not sealed, and a URL may hold a secret.
-    fileprivate var toKeep: EtcdCluster {
+    var toKeep: EtcdCluster {
         var cluster = self
         cluster.status = nil
         if cluster.spec.restore?.url != nil { cluster.spec.restore = nil }

@@ -28,7 +28,7 @@ struct BackupSource: Sendable {
         _ members: EtcdMembers
     ) async throws(OperatorError) -> BackupSource {
         let voters = record.voters.filter { $0.departure == nil }
-        let looks = await members.look(at: voters.map(\.clientURL))
+        let looks = await members.lookAfterLogin(at: voters.map(\.clientURL))
         let alarms = looks.flatMap(\.alarms).filter { $0.kind == .corrupt }.map(\.memberID)
         let serving = zip(voters, looks).filter { voter, look in
             look.probe.isServing && look.probe.clusterID == record.clusterID
@@ -126,10 +126,9 @@ extension BackupSource {
     func copy(
         to file: any DiskFile,
         _ members: EtcdMembers,
-        tell: (String) -> Void
+        progress: (_ done: Int64, _ total: Int64) async -> Void
     ) async throws(OperatorError) -> ObjectFile.Sum {
         let sumBytes = 32
-        let pace = Pace()
         var hash = SHA256()
         var tail: [UInt8] = []
         var size: Int64 = 0
@@ -146,8 +145,7 @@ extension BackupSource {
                 hash.update(data: Array(tail.dropLast(sumBytes)))
                 tail.removeFirst(tail.count - sumBytes)
             }
-            let total = size + Int64(piece.left)
-            if let text = pace.text("copying from \(member)", size, of: total) { tell(text) }
+            await progress(size, size + Int64(piece.left))
         }
         await client.close()
         guard tail.count == sumBytes, tail.elementsEqual(hash.finalize()) else {

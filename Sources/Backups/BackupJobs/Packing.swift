@@ -37,13 +37,17 @@ struct Packing: Sendable {
     /// cancellation, so the files are never in use after it has returned.
     func runOnThread(
         known: ObjectFile.Sum,
+        _ throttle: Throttle,
         progress: AsyncStream<Int64>.Continuation
     ) async -> Outcome {
         defer { progress.finish() }
         return await withCheckedContinuation { (waiter: CheckedContinuation<Outcome, Never>) in
             NIOThreadPool.singleton.submit { _ in
                 do throws(OperatorError) {
-                    let sums = try run(known: known) { done in _ = progress.yield(done) }
+                    let sums = try run(known: known) { done in
+                        progress.yield(done)
+                        throttle.block()
+                    }
                     waiter.resume(returning: .success(sums))
                 } catch {
                     waiter.resume(returning: .failure(error))

@@ -38,7 +38,12 @@ package struct PresentSnapshot {
         }
         defer { copy.close() }
         do throws(OperatorError) {
-            _ = try await source.copy(to: copy, members, tell: tell)
+            let pace = Pace()
+            _ = try await source.copy(to: copy, members) { done, total in
+                if let text = pace.text("copying from \(source.member)", done, of: total) {
+                    tell(text)
+                }
+            }
         } catch {
             // Half of it would look like all.
             try? disk.remove(path)

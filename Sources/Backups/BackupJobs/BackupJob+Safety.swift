@@ -1,0 +1,112 @@
+import Backup
+import ClusterAPI
+import Controller
+import DiskIO
+import Machine
+import Planning
+import StateFiles
+
+extension BackupJob {
+    /// Uploads the safety backups that restores have left on the disk.
+    ///
+    /// - Returns: The problem of each one that cannot be read, by name. Those stay on the disk.
+    func storeSafety(
+        _ record: ClusterRecord,
+        _ fence: Fence,
+        _ ring: KeyRing,
+        _ targets: inout WriteSet
+    ) async throws(OperatorError) -> [String: String] {
+        let disk = directory.disk
+        let folder = directory.path + "/safety"
+        let names = try onDisk { () throws(DiskError) in
+            try disk.createDirectory(directory.spool)
+            return try disk.status(folder) == nil ? [] : try disk.list(folder)
+        }
+        var unsaved: [String: String] = [:]
+        for name in names where name.hasSuffix(".json") {
+            do throws(OperatorError) {
+                try await storeSafety(name, in: folder, record, fence, ring, &targets)
+            } catch {
+                // Where the store fails it fails for all.
+                if error.code == .store { throw error }
+                unsaved["safety/\(name.dropLast(5))"] = error.description
+            }
+        }
+        return unsaved
+    }
+
+    private func storeSafety(
+        _ name: String,
+        in folder: String,
+        _ record: ClusterRecord,
+        _ fence: Fence,
+        _ ring: KeyRing,
+        _ targets: inout WriteSet
+    ) async throws(OperatorError) {
+        let disk = directory.disk
+        let path = "\(folder)/\(name.dropLast(5)).db"
+        guard
+            let saved = try StateFile.load(
+                SafetyBackup.self,
+                at: "\(folder)/\(name)",
+                on: disk
+            ),
+            try onDisk({ () throws(DiskError) in try disk.status(path) }) != nil
+        else { return }
+        tell("storing the safety backup taken before restore \(saved.restore)")
+        let snapshot = try onDisk { () throws(DiskError) in try disk.open(path, .write) }
+        defer { snapshot.close() }
+        try checkRoom(for: try onDisk { () throws(DiskError) in try snapshot.size() })
+        if saved.hasHash == false {
+            try SnapshotTrailer.renew(in: snapshot)
+        } else if try !SnapshotTrailer.isThere(in: snapshot) {
+            try SnapshotTrailer.add(to: snapshot)
+        }
+        let backup = Backup.name(at: saved.time, random: .random(in: 0...UInt32.max))
+        let facts = try await reader.facts(of: path)
+        let packed = "\(directory.spool)/\(backup).object"
+        let object = try onDisk { () throws(DiskError) in try disk.open(packed, .create) }
+        defer {
+            object.close()
+            // The next try packs it anew, under another name.
+            try? disk.remove(packed)
+        }
+        let context = BackupSeries.sealContext(
+            of: record.cluster,
+            uid: record.uid,
+            incarnation: saved.incarnation,
+            name: backup
+        )
+        let sums = try Packing(snapshot: snapshot, object: object, ring: ring, context: context)
+            .run()
+        let manifest = Backup(
+            name: backup,
+            of: record.cluster,
+            uid: record.uid,
+            incarnation: saved.incarnation,
+            clusterID: saved.clusterID,
+            time: saved.time,
+            cause: .safety,
+            revision: facts.hashRevision,
+            compactRevision: facts.compactRevision,
+            hash: facts.hash,
+            member: saved.member,
+            etcdVersion: "",
+            epoch: fence.epoch,
+            snapshot: sums.snapshot,
+            object: sums.object,
+            keyID: ring.sealingKey,
+            resource: record.accepted.toKeep.tree
+        )
+        try storing { () throws(StoreError) in
+            try targets.write { copy, _ throws(StoreError) in
+                try copy.add(manifest, object, ring) { _ in }
+            }
+        }
+        try onDisk { () throws(DiskError) in
+            try disk.remove(path)
+            try disk.remove("\(folder)/\(name)")
+            if try disk.status(path + ".log") != nil { try disk.remove(path + ".log") }
+        }
+    }
+}

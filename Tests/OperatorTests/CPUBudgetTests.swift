@@ -1,0 +1,45 @@
+import BackupJobs
+import Testing
+
+struct CPUBudgetTests {
+    /// How long a backup takes that needs this much CPU time, in steps of 5 ms.
+    private func seconds(toUse cpuSeconds: Int, writesPerSecond: (Int) -> Int64) -> Int {
+        var budget = CPUBudget()
+        var (now, second, revision) = (Duration.zero, 0, Int64(1))
+        for step in 1...cpuSeconds * 200 {
+            now += .milliseconds(5)
+            now += budget.pause(afterUsing: .milliseconds(5 * step), at: now)
+            while now >= .seconds(second + 1) {
+                revision += writesPerSecond(second)
+                second += 1
+                budget.observe(revision: revision, at: .seconds(second))
+            }
+        }
+        return second
+    }
+
+    @Test func `a backup of a quiet cluster runs at full speed`() {
+        #expect(seconds(toUse: 60) { _ in 99 } == 60)
+    }
+
+    @Test func `a small backup of a busy cluster runs at full speed`() {
+        #expect(seconds(toUse: 2) { _ in 5000 } == 2)
+    }
+
+    @Test func `a backup of a busy cluster gets a sixth of a core`() {
+        #expect((361...362).contains(seconds(toUse: 62) { _ in 100 }))
+    }
+
+    @Test func `the limit ends with the load, and time used before it is not charged`() {
+        let taken = seconds(toUse: 60) { (20..<60).contains($0) ? 5000 : 0 }
+        #expect((92...94).contains(taken))
+    }
+
+    @Test func `waiting earns no burst`() {
+        var budget = CPUBudget()
+        budget.observe(revision: 1, at: .zero)
+        budget.observe(revision: 1000, at: .seconds(1))
+        #expect(budget.pause(afterUsing: .seconds(2), at: .seconds(600)) == .zero)
+        #expect(budget.pause(afterUsing: .seconds(3), at: .seconds(601)) == .seconds(5))
+    }
+}
