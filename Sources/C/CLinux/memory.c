@@ -8,6 +8,10 @@ enum { MMAP_THRESHOLD = 16 << 20, TRIM_THRESHOLD = 64 << 20 };
 
 static bool retains;
 
+void clinux_share_arenas(void) {
+    mallopt(M_ARENA_MAX, 2);
+}
+
 void clinux_retain_free_memory(void) {
     // Either setting ends glibc's adjustment of both, so set both or neither.
     retains = mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD) == 1 &&

@@ -23,6 +23,8 @@ package final class Fleet: Sendable {
 
     private let sharesMachine: Bool
     private let clusters = Mutex<[ClusterName: Cluster]>([:])
+    /// The clusters with a failing member. Without any, a reconcile need not visit all clusters.
+    private let failing = Mutex<Set<ClusterName>>([])
     /// Failures this close together count as one event.
     private static let failureWindow = Duration.seconds(10)
     /// How long such an event stays suspect. Failures that outlast it are real.
@@ -53,6 +55,10 @@ package final class Fleet: Sendable {
         own.isReplacing =
             record.isReplacing && record.desired == .up && seen.spec.replicas > 0
             && ClusterView(record, seen).voters.hasQuorum
+        let hasFailures = failing.withLock { names in
+            if own.failing.isEmpty { names.remove(seen.name) } else { names.insert(seen.name) }
+            return !names.isEmpty
+        }
         return clusters.withLock { clusters in
             own.isDefragmenting = clusters[seen.name]?.isDefragmenting ?? false
             own.jobs = clusters[seen.name]?.jobs ?? [:]
@@ -61,7 +67,9 @@ package final class Fleet: Sendable {
             if sharesMachine {
                 fleet.replacing = Fleet.count(clusters, but: seen.name, \.isReplacing)
             }
-            fleet.suspicion = Fleet.suspicion(in: clusters, at: seen.now.monotonic)
+            if hasFailures {
+                fleet.suspicion = Fleet.suspicion(in: clusters, at: seen.now.monotonic)
+            }
             return fleet
         }
     }
@@ -133,6 +141,7 @@ package final class Fleet: Sendable {
 
     package func forget(_ cluster: ClusterName) {
         clusters.withLock { _ = $0.removeValue(forKey: cluster) }
+        failing.withLock { _ = $0.remove(cluster) }
     }
 
     private static func suspicion(

@@ -98,13 +98,26 @@ package struct AgentEndpoint: Sendable {
     }
 }
 
+/// Decodes a request only if it differs from the one before, which it rarely does.
+private final class RepeatedRequest<Request: Decodable & Sendable>: Sendable {
+    private let last = Mutex<(body: [UInt8], request: Request)?>(nil)
+
+    func decode(_ body: [UInt8]) throws -> Request {
+        if let known = last.withLock({ $0 }), known.body == body { return known.request }
+        let request = try JSON.decode(Request.self, from: body)
+        last.withLock { $0 = (body: body, request: request) }
+        return request
+    }
+}
+
 extension MemberAgent {
     package var endpoint: AgentEndpoint {
-        AgentEndpoint(pod: identity.member, logger: logger, transfer: transfer) {
+        let observations = RepeatedRequest<AgentRequest.Observe>()
+        return AgentEndpoint(pod: identity.member, logger: logger, transfer: transfer) {
             [self] path, body in
             switch path {
             case AgentRequest.observePath:
-                return try await observe(JSON.decode(AgentRequest.Observe.self, from: body))
+                return try await observe(observations.decode(body))
             case AgentRequest.orderPath:
                 return try await execute(JSON.decode(AgentRequest.Execute.self, from: body))
             case AgentRequest.tracePath:
@@ -117,11 +130,12 @@ extension MemberAgent {
 
 extension WorkAgent {
     package var endpoint: AgentEndpoint {
-        AgentEndpoint(pod: identity.member, logger: logger, transfer: transfer) {
+        let observations = RepeatedRequest<AgentRequest.ObserveWork>()
+        return AgentEndpoint(pod: identity.member, logger: logger, transfer: transfer) {
             [self] path, body in
             switch path {
             case AgentRequest.observeWorkPath:
-                return try observe(JSON.decode(AgentRequest.ObserveWork.self, from: body))
+                return try observe(observations.decode(body))
             case AgentRequest.workOrderPath:
                 return try await execute(JSON.decode(AgentRequest.ExecuteWork.self, from: body))
             default: return nil

@@ -29,6 +29,8 @@ package struct ClusterContext: Sendable {
     package let annotations: @Sendable () -> [String: String]
     package let clocks: Clocks
     package let logger: Logger
+    let podViews = ViewCache { PodView($0) }
+    let claimViews = ViewCache { ClaimView($0) }
     /// Where the operator's own Pods run.
     var operatorNamespace = ""
     /// The cached EtcdBackups that name the cluster.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLinux
 import DiskIO
 import Glibc
 import Synchronization
@@ -58,6 +59,7 @@ struct EtcdOperator: AsyncParsableCommand {
     static func main() async {
         // Whoever has started it may not have wanted to know of children, and that is passed on.
         _ = signal(SIGCHLD, SIG_DFL)
+        clinux_share_arenas()
         do {
             var words = CommandLine.arguments.dropFirst()
             if words.first == StatusLine.forcingWord {

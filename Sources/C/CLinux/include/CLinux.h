@@ -62,6 +62,10 @@ int clinux_start_writeback(int fd);
 /// Lets this process, and those that it starts, have as many descriptors as the system allows it.
 int clinux_raise_descriptors(void);
 
+/// Makes all threads share two malloc arenas. By default there are eight for each core, and work
+/// that moves between threads leaves free memory in all of them.
+void clinux_share_arenas(void);
+
 /// Makes malloc keep freed memory for reuse instead of unmapping it and faulting it in again. Call
 /// it before starting threads.
 void clinux_retain_free_memory(void);

@@ -12,11 +12,11 @@ struct ObjectReader: Sendable {
     // MARK: - Cached
 
     func cachedPods(of record: ClusterRecord) -> [PodView] {
-        context.pods().filter { $0.label(MetadataKey.uid) == record.uid }.map { PodView($0) }
+        context.pods().filter { $0.label(MetadataKey.uid) == record.uid }.map(context.podViews.view)
     }
 
     func cachedClaims(of record: ClusterRecord) -> [ClaimView] {
-        context.claims().filter { $0.label(MetadataKey.uid) == record.uid }.map { ClaimView($0) }
+        context.claims().map(context.claimViews.view).filter { $0.clusterUID == record.uid }
     }
 
     func cachedNode(of pod: PodView?) -> NodeView? {
@@ -26,7 +26,7 @@ struct ObjectReader: Sendable {
     // MARK: - Confirmed
 
     func pod(_ name: String, of record: ClusterRecord) async throws(OperatorError) -> PodView? {
-        try await find(.pods, name, in: context.pods(), record).map { PodView($0) }
+        try await find(.pods, name, in: context.pods(), record).map(context.podViews.view)
     }
 
     func claim(of member: String, _ record: ClusterRecord) async throws(OperatorError) -> ClaimView?
@@ -36,8 +36,10 @@ struct ObjectReader: Sendable {
         }
         let name = ClusterObjects(record, owner: context.owner).claimName(of: member)
         // A lost PVC is evidence of data loss, which must not rest on the cache.
-        let cache = context.claims().filter { $0.name == name && !ClaimView($0).isLost }
-        return try await find(.claims, name, in: cache, record).map { ClaimView($0) }
+        let cache = context.claims().filter {
+            $0.name == name && !context.claimViews.view(of: $0).isLost
+        }
+        return try await find(.claims, name, in: cache, record).map(context.claimViews.view)
     }
 
     func claims(matching selector: String) async throws(OperatorError) -> [ClaimView] {
