@@ -34,10 +34,14 @@ import Testing
         answers.failures["Range"] = GRPCStatus(.unavailable, "etcdserver: no leader")
     }
 
-    private func makeMembers(hasCredentials: Bool) -> EtcdMembers {
+    private func makeMembers(hasCredentials: Bool, retriesFirstLook: Bool = false) -> EtcdMembers {
         let user: EtcdUser? = hasCredentials ? EtcdUser(parsing: "root:secret") : nil
         let access = ClusterAccess(user: { user })
-        return EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
+        return EtcdMembers(
+            group: MultiThreadedEventLoopGroup.singleton,
+            access: access,
+            retriesFirstLook: retriesFirstLook
+        )
     }
 
     private func probe(
@@ -76,10 +80,14 @@ import Testing
         try await AnsweringMember.with(slow) { member in
             let members = makeMembers(hasCredentials: true)
             let first = await members.look(at: [member.url]).first?.probe
-            let later = await members.lookAfterLogin(at: [member.url]).first?.probe
+            let later = await members.lookPatiently(at: [member.url]).first?.probe
             await members.close()
             #expect(first?.message.hasSuffix(EtcdClientError.slowLogin) == true)
             #expect(later?.verdict == .serving)
+
+            let starting = makeMembers(hasCredentials: true, retriesFirstLook: true)
+            #expect(await starting.look(at: [member.url]).first?.probe.verdict == .serving)
+            await starting.close()
         }
     }
 

@@ -28,7 +28,7 @@ struct BackupSource: Sendable {
         _ members: EtcdMembers
     ) async throws(OperatorError) -> BackupSource {
         let voters = record.voters.filter { $0.departure == nil }
-        let looks = await members.lookAfterLogin(at: voters.map(\.clientURL))
+        let looks = await members.lookPatiently(at: voters.map(\.clientURL))
         let alarms = looks.flatMap(\.alarms).filter { $0.kind == .corrupt }.map(\.memberID)
         let serving = zip(voters, looks).filter { voter, look in
             look.probe.isServing && look.probe.clusterID == record.clusterID

@@ -14,10 +14,17 @@ package final class EtcdMembers: Members {
     /// the operator's password.
     private let anonymousClients = Mutex<[String: EtcdClient]>([:])
     private let ports: PortChecks
+    private let retriesNextLook: Atomic<Bool>
     /// A defragmentation or compaction takes as long as the store is large.
     private static let longTimeout = TimeAmount.minutes(10)
 
-    package init(group: any EventLoopGroup, access: ClusterAccess = ClusterAccess()) {
+    /// - Parameter retriesFirstLook: Repeats the first probes for a while if they time out.
+    package init(
+        group: any EventLoopGroup,
+        access: ClusterAccess = ClusterAccess(),
+        retriesFirstLook: Bool = false
+    ) {
+        retriesNextLook = Atomic(retriesFirstLook)
         self.group = group
         self.access = access
         ports = PortChecks(group: group, knownAddress: access.knownAddress)
@@ -29,6 +36,11 @@ package final class EtcdMembers: Members {
     /// Every pass looks at all members that run: a client of any other URL is of one that has
     /// gone, and is closed.
     package func look(at urls: [String]) async -> [MemberLook] {
+        let isPatient = retriesNextLook.exchange(false, ordering: .relaxed)
+        return isPatient ? await lookPatiently(at: urls) : await lookOnce(at: urls)
+    }
+
+    private func lookOnce(at urls: [String]) async -> [MemberLook] {
         await close { !urls.contains($0) }
         let probes = urls.map { url in
             MemberProbe(client: client(url)) { [ports] in await ports.isWithinReach(url) }
@@ -42,17 +54,24 @@ package final class EtcdMembers: Members {
         return looks
     }
 
-    /// For a process that cannot try again later: waits while no member serves and logins are slow.
-    package func lookAfterLogin(at urls: [String]) async -> [MemberLook] {
+    /// The first probes also connect and log in, which on busy machines takes longer than they may.
+    package func lookPatiently(at urls: [String]) async -> [MemberLook] {
         let due = NIODeadline.now() + EtcdClient.passwordTimeout
+        var retries = 2
         while true {
-            let looks = await look(at: urls)
-            let isLoggingIn = looks.contains {
-                $0.probe.message.hasSuffix(EtcdClientError.slowLogin)
+            let looks = await lookOnce(at: urls)
+            let messages = looks.map(\.probe.message)
+            // A member that asks for a login is alive. Another that times out may be dead.
+            if !messages.contains(where: { $0.hasSuffix(EtcdClientError.slowLogin) }) {
+                let timedOut = messages.contains {
+                    $0.contains("deadline exceeded") || $0.contains("timed out after")
+                }
+                guard timedOut, retries > 0 else { return looks }
+                retries -= 1
             }
-            guard isLoggingIn, !looks.contains(where: \.probe.isServing), .now() < due,
-                (try? await Task.sleep(for: .milliseconds(200))) != nil
-            else { return looks }
+            guard .now() < due, (try? await Task.sleep(for: .milliseconds(200))) != nil else {
+                return looks
+            }
         }
     }
 

@@ -291,7 +291,9 @@ final class Supervisor: Sendable {
         let runtime = PodRuntime(context: context, records: records)
         let members = EtcdMembers(
             group: MultiThreadedEventLoopGroup.singleton,
-            access: runtime.access
+            access: runtime.access,
+            // A new leader connects to all clusters at once, and must not report them as down.
+            retriesFirstLook: true
         )
         let executor = Executor(
             records: records,
