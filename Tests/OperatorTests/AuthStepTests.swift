@@ -59,11 +59,18 @@ import Testing
             return outcome != nil
         }
 
+        func restartOperator() { observer = AuthObserver() }
+
         /// Observes ten seconds later.
-        func observe() async -> AuthObservation? {
+        func observe(wasReady: Bool = false) async -> AuthObservation? {
             seen.now.monotonic += .seconds(10)
             let passwords = PasswordManager(store: members)
-            return await observer.observe(seen, members: members, passwords: passwords)
+            return await observer.observe(
+                seen,
+                wasReady: wasReady,
+                members: members,
+                passwords: passwords
+            )
         }
     }
 
@@ -96,6 +103,22 @@ import Testing
         #expect(await bench.observe() == settled)
         #expect(bench.members.now.passwords["shop"] == "own")
         #expect(!bench.members.now.rootUsers.contains("shop"))
+    }
+
+    @Test func `a new operator checks the passwords of a Ready cluster within two minutes`()
+        async throws
+    {
+        let bench = try Bench()
+        await bench.run(.enableAuthentication)
+        for index in bench.seen.members.indices { bench.seen.members[index].probe.hasUsers = true }
+        bench.change { $0.passwords["root"] = "changed by hand" }
+        bench.restartOperator()
+        #expect(await bench.observe(wasReady: false)?.outdatedUsers == ["root"])
+
+        bench.restartOperator()
+        for _ in 0..<6 { #expect(await bench.observe(wasReady: true) == settled) }
+        for _ in 0..<6 { _ = await bench.observe(wasReady: true) }
+        #expect(await bench.observe(wasReady: true)?.outdatedUsers == ["root"])
     }
 
     @Test func `a root without a password is reported, and not updated forever`() async throws {

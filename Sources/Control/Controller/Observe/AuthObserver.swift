@@ -27,6 +27,7 @@ package struct AuthObserver: Sendable {
     private var last: Check?
     /// A step has run since the last check.
     private var isStale = false
+    private var hasObserved = false
     private var failure: (message: String, at: Duration)?
 
     /// Also the pause after a failed step.
@@ -43,12 +44,17 @@ package struct AuthObserver: Sendable {
 
     /// Nil for a cluster that shows no sign of authentication or TLS.
     ///
-    /// - Parameter seen: Has the members' probes.
+    /// - Parameters:
+    ///   - seen: Has the members' probes.
+    ///   - wasReady: What the stored status says.
     package mutating func observe(
         _ seen: Observation,
+        wasReady: Bool = false,
         members: any Members,
         passwords: (any Passwords)?
     ) async -> AuthObservation? {
+        let isTakeover = wasReady && !hasObserved
+        hasObserved = true
         guard case .read(let record) = seen.record, record.phase == .bootstrapped else {
             return nil
         }
@@ -78,6 +84,9 @@ package struct AuthObserver: Sendable {
             mayLogIn: auth.enabled == false || auth.enabled == true && record.mayUsePasswords
         )
         let now = seen.now.monotonic
+        if isTakeover, seen.members.contains(where: { $0.probe.isServing && $0.probe.hasUsers }) {
+            postponeLogins(inputs, now: now)
+        }
         var result: AuthObservation
         do throws(MemberError) {
             result = try await check(inputs, at: seen.loginURL, members, now: now)
@@ -89,6 +98,21 @@ package struct AuthObserver: Sendable {
         if accounts == nil, problem != nil { result.obstacle = "waiting for usable passwords" }
         if let failure, now - failure.at < Self.checkInterval { result.failure = failure.message }
         return result
+    }
+
+    /// A new operator relies on its predecessor's check for a minute or two. Logging in to all
+    /// clusters at once would delay the healing that often follows a change of leader.
+    private mutating func postponeLogins(_ inputs: Inputs, now: Duration) {
+        guard inputs.isWanted == true, inputs.mayLogIn, !inputs.isDenied,
+            let accounts = inputs.accounts, accounts.areSaved, accounts.problem == nil
+        else { return }
+        let delay = Duration.seconds(60 + inputs.clusterID.utf8.reduce(0) { $0 + Int($1) } % 60)
+        last = Check(
+            inputs: inputs,
+            result: AuthObservation(isEnabled: true),
+            at: now,
+            loggedInAt: now + delay - Self.loginInterval
+        )
     }
 
     private mutating func check(
@@ -156,6 +180,7 @@ extension ClusterWorker {
         var copy = authObserver
         let result = await copy.observe(
             seen,
+            wasReady: statusWriter.last?.condition(.ready)?.status == .true,
             members: executor.members,
             passwords: executor.passwords
         )
