@@ -34,7 +34,7 @@ let programs: [Target] = [
         name: "etcd-operator",
         dependencies: [
             "AdoptionPlan", "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs",
-            "BuildCommit", "CLinux",
+            "BuildCommit",
             "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "EtcdAdmin",
             "EtcdClient", "KubernetesAPI", "KubernetesRuntime", "Machine", "MachineOperator",
             "MachinePorts", "OperatorMetrics", "Planning", "StateFiles", "StatusPage",

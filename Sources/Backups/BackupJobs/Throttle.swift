@@ -32,7 +32,8 @@ final class Throttle: Sendable {
     /// The same for a thread. What remains of a long pause is added to the next.
     func block() {
         let pause = min(nextPause(), .milliseconds(500))
-        if pause > .zero { usleep(UInt32(pause / .microseconds(1))) }
+        guard pause > .zero else { return }
+        usleep(UInt32(pause / .microseconds(1)))  // because its callers are synchronous
     }
 
     private func nextPause() -> Duration {

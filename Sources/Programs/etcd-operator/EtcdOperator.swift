@@ -1,7 +1,7 @@
 import ArgumentParser
-import CLinux
 import DiskIO
 import Glibc
+import Machine
 import Synchronization
 
 /// The command line. One verb is one file in Commands/; what they print is made in Output/.
@@ -59,7 +59,7 @@ struct EtcdOperator: AsyncParsableCommand {
     static func main() async {
         // Whoever has started it may not have wanted to know of children, and that is passed on.
         _ = signal(SIGCHLD, SIG_DFL)
-        clinux_share_arenas()
+        shareMallocArenas()
         do {
             var words = CommandLine.arguments.dropFirst()
             if words.first == StatusLine.forcingWord {

@@ -46,8 +46,8 @@ struct CompactCopy {
         }
     }
 
-    /// LMDB writes faster than a disk, and a backlog of gigabytes would delay the log's syncs. So the
-    /// copy passes through a socket, whose reader waits for the disk. Returns an error number or 0.
+    /// LMDB writes faster than a disk, and a backlog of gigabytes would delay the log's syncs. So
+    /// the copy passes through a socket, whose reader waits for the disk. Returns an errno or 0.
     private static func copy(_ environment: LMDBEnvironment, to file: Int32) -> Int32 {
         var ends: [Int32] = [0, 0]
         let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
@@ -74,7 +74,7 @@ struct CompactCopy {
             let count = unsafe recv(socket, &piece, piece.count, Int32(MSG_WAITALL))
             if count < 0, errno == EINTR { continue }
             guard count > 0 else { return count < 0 ? errno : failure }
-            // Read on after an error: on a broken socket, LMDB waits for a SIGPIPE that may not come.
+            // Read on after an error: on a broken socket, LMDB may wait for ever for a SIGPIPE.
             guard failure == 0 else { continue }
             failure = write(piece[..<count], to: file)
             // Only a hint: the next sync reports errors.

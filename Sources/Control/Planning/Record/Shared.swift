@@ -1,17 +1,12 @@
-package import ClusterAPI
-import Synchronization
-
 /// A large value that many hold and few change.
 ///
 /// A resource is some 1.5 KB of texts and numbers, and a record holds up to four, which every
 /// observation, step and plan would carry along. Shared, a copy costs one word, and two that stem
 /// from one another are found equal without a look at their fields. Encoded, it is the value.
 @propertyWrapper
-package struct Shared<Value: Resource>: Hashable, Sendable, Codable {
+package struct Shared<Value: Hashable & Sendable & Codable>: Hashable, Sendable, Codable {
     private final class Place: Sendable {
         let value: Value
-        /// Building it is most of the cost of encoding a record, which goes to every agent.
-        let tree = Mutex<FieldTree?>(nil)
 
         init(_ value: Value) { self.value = value }
     }
@@ -40,8 +35,6 @@ package struct Shared<Value: Resource>: Hashable, Sendable, Codable {
     }
 
     package func encode(to encoder: any Encoder) throws {
-        let tree = place.tree.withLock { $0 } ?? place.value.tree
-        place.tree.withLock { $0 = tree }
-        try tree.encode(to: encoder)
+        try place.value.encode(to: encoder)
     }
 }

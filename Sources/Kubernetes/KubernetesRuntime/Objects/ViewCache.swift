@@ -1,7 +1,7 @@
 import KubernetesAPI
 import Synchronization
 
-/// The views of one cluster's objects. A reconcile reads each several times, and they rarely change.
+/// The views of one cluster's objects. A reconcile reads each many times, and they rarely change.
 final class ViewCache<View: Sendable>: Sendable {
     /// More than a cluster has at one time. Beyond that, the cache starts over.
     private static var capacity: Int { 32 }

@@ -1,8 +1,8 @@
 package import Keyspace
 package import Raft
 
-/// A snapshot as a sequence of rows. Unlike a bbolt file, it can be sent while it is read and loaded
-/// while it arrives, so neither member needs a temporary file.
+/// A snapshot as a sequence of rows. Unlike a bbolt file, it can be sent while it is read and
+/// loaded while it arrives, so neither member needs a temporary file.
 ///
 ///     a row      the lengths of its bucket's name, key and value (4 bytes each, big-endian), then
 ///                these three

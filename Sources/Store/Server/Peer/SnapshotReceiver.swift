@@ -7,8 +7,8 @@ import NIOHTTP1
 import NIOPosix
 import Raft
 
-/// Takes one snapshot from a peer: the message first, which Raft must have a use for, then the data,
-/// which is checked and loaded beside the keyspace before Raft is asked.
+/// Takes one snapshot from a peer: the message first, which Raft must have a use for, then the
+/// data, which is checked and loaded beside the keyspace before Raft is asked.
 final class SnapshotReceiver {
     private let loop: MemberLoop
     private let sink: any SnapshotSink
