@@ -68,7 +68,7 @@ extension BackupJob {
         let object = try onDisk { () throws(DiskError) in try disk.open(packed, .create) }
         defer {
             object.close()
-            // The next try packs it anew, under another name.
+            // A retry compresses the snapshot again, under a new name.
             try? disk.remove(packed)
         }
         let context = BackupSeries.sealContext(
