@@ -1,3 +1,4 @@
+import AgentProtocol
 import ClusterAPI
 import Controller
 import KubernetesAPI
@@ -182,11 +183,11 @@ final class LifecycleServer: APIServer {
     @Test func `a later epoch or a newer copy reveals a rolled-back record`() {
         let record = newRecord()
         let first = RollbackCheck(record, epoch: 4, hasSentOrders: false)
-        #expect(first.evidence(from: "db-0", epoch: 3, copy: record) == nil)
+        #expect(first.evidence(from: "db-0", epoch: 3, copy: .init(record)) == nil)
         #expect(first.evidence(from: "db-0", epoch: 4, copy: nil) != nil)
         var newer = record
         newer.nextOrdinal += 1
-        #expect(first.evidence(from: "db-0", epoch: 3, copy: newer) != nil)
+        #expect(first.evidence(from: "db-0", epoch: 3, copy: .init(newer)) != nil)
         let later = RollbackCheck(record, epoch: 4, hasSentOrders: true)
         #expect(later.evidence(from: "db-0", epoch: 4, copy: nil) == nil)
         #expect(later.evidence(from: "db-0", epoch: 5, copy: nil) != nil)
@@ -196,10 +197,10 @@ final class LifecycleServer: APIServer {
         var record = newRecord()
         record.recovery = Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))
         let check = RollbackCheck(record, epoch: 4, hasSentOrders: false)
-        #expect(check.evidence(from: "db-3", epoch: 3, copy: record) == nil)
+        #expect(check.evidence(from: "db-3", epoch: 3, copy: .init(record)) == nil)
         var recovered = record
         recovered.incarnation += 1
-        #expect(check.evidence(from: "db-3", epoch: 3, copy: recovered) != nil)
+        #expect(check.evidence(from: "db-3", epoch: 3, copy: .init(recovered)) != nil)
     }
 
     @Test func `a rolled-back record is not acted on, nor loaded again`() async throws {

@@ -2,7 +2,6 @@ package import Controller
 import HTTPClient
 package import Planning
 import StateFiles
-import Synchronization
 
 /// Reaches the agent of one Pod over mutual TLS, and keeps its connections open.
 package final class AgentClient: AgentConnection {
@@ -27,18 +26,20 @@ package final class AgentClient: AgentConnection {
     }
 
     private let pool: HTTPPool
-    /// Encoding the record is the largest cost of observing an idle cluster.
-    private let lastObserve = Mutex<(request: AgentRequest.Observe, body: [UInt8])?>(nil)
+    private let encoder: RequestEncoder
     private let origin: String
     let recipient: AgentRequest.Recipient
 
-    /// - Parameter hostName: The name that the agent's certificate must match. It is not resolved.
+    /// - Parameters:
+    ///   - hostName: The name that the agent's certificate must match. It is not resolved.
+    ///   - encoder: Shared by the clients of one cluster.
     package init(
         podIP: String,
         hostName: String,
         podUID: String,
         member: String,
         credentials: Credentials,
+        encoder: RequestEncoder = RequestEncoder(),
         port: Int = AgentClient.port
     ) {
         var configuration = HTTPConnection.Configuration()
@@ -51,6 +52,7 @@ package final class AgentClient: AgentConnection {
         configuration.connectTimeout = .seconds(2)
         configuration.usesProxy = false
         pool = HTTPPool(configuration)
+        self.encoder = encoder
         origin = "https://\(hostName):\(port)"
         recipient = AgentRequest.Recipient(member: member, podUID: podUID)
     }
@@ -60,19 +62,17 @@ package final class AgentClient: AgentConnection {
         exitsAfter cursor: AgentReport.Cursor?
     ) async throws(OperatorError) -> AgentReport {
         let request = AgentRequest.Observe(to: recipient, record: record, cursor: cursor)
-        let body: [UInt8]
-        if let last = lastObserve.withLock({ $0 }), last.request.record == record,
-            last.request.cursor == cursor
-        {
-            body = last.body
-        } else {
-            body = JSON.encode(request, pretty: false)
-        }
-        lastObserve.withLock { $0 = (request: request, body: body) }
+        let body = encoder.encode(request)
         return try await post(body, to: AgentRequest.observePath, timeout: .seconds(2))
     }
 
-    package func trace() async throws(OperatorError) -> TraceReport {
+    package func trace() async throws(OperatorError) -> TraceReport { try await readTrace() }
+
+    package func traceSummary() async throws(OperatorError) -> TraceSummary {
+        try await readTrace()
+    }
+
+    private func readTrace<Reply: Decodable>() async throws(OperatorError) -> Reply {
         let body = JSON.encode(recipient, pretty: false)
         return try await post(body, to: AgentRequest.tracePath, timeout: .seconds(2))
     }
@@ -94,8 +94,7 @@ package final class AgentClient: AgentConnection {
             default: .seconds(15)
             }
         let request = AgentRequest.Execute(order, to: recipient, uid: uid, serial: serial)
-        let body = JSON.encode(request, pretty: false)
-        return try await post(body, to: AgentRequest.orderPath, timeout: timeout)
+        return try await post(encoder.encode(request), to: AgentRequest.orderPath, timeout: timeout)
     }
 
     func post<Reply: Decodable>(

@@ -17,6 +17,8 @@ package protocol AgentConnection: Sendable {
     /// Reads the volume's copy of the record. Fails after two seconds.
     func trace() async throws(OperatorError) -> TraceReport
 
+    func traceSummary() async throws(OperatorError) -> TraceSummary
+
     /// - Parameters:
     ///   - uid: The record's.
     ///   - serial: Greater than that of every order that was sent to this agent before.
@@ -25,4 +27,10 @@ package protocol AgentConnection: Sendable {
         uid: String,
         serial: Order.Serial
     ) async throws(OperatorError) -> OrderResult
+}
+
+extension AgentConnection {
+    package func traceSummary() async throws(OperatorError) -> TraceSummary {
+        TraceSummary(try await trace())
+    }
 }

@@ -36,8 +36,8 @@ package struct ClusterContext: Sendable {
     /// The cached EtcdBackups that name the cluster.
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
     /// The simulator replaces these two and `sleep`.
-    package var connectAgent: Connector<any AgentConnection> = { connect($0, $1, $2, $3) }
-    package var connectWork: Connector<any WorkConnection> = { connect($0, $1, $2, $3) }
+    package var connectAgent: Connector<any AgentConnection>
+    package var connectWork: Connector<any WorkConnection>
     /// Returns early if the task is canceled.
     package var sleep: @Sendable (Duration) async -> Void = { duration in
         _ = try? await Task.sleep(for: duration)
@@ -67,6 +67,9 @@ package struct ClusterContext: Sendable {
         self.annotations = annotations
         self.clocks = clocks
         self.logger = logger
+        let encoder = RequestEncoder()
+        connectAgent = { connect($0, $1, $2, $3, encoder) }
+        connectWork = { connect($0, $1, $2, $3, encoder) }
     }
 
     var podDefaults: PodDefaults {
@@ -82,13 +85,15 @@ private func connect(
     _ recipient: AgentRequest.Recipient,
     _ podIP: String,
     _ hostName: String,
-    _ credentials: AgentClient.Credentials
+    _ credentials: AgentClient.Credentials,
+    _ encoder: RequestEncoder
 ) -> AgentClient {
     AgentClient(
         podIP: podIP,
         hostName: hostName,
         podUID: recipient.podUID,
         member: recipient.member,
-        credentials: credentials
+        credentials: credentials,
+        encoder: encoder
     )
 }

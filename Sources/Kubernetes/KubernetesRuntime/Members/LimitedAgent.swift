@@ -36,6 +36,12 @@ extension LimitedAgent: AgentConnection where Connection == any AgentConnection 
         return try await connection.trace()
     }
 
+    func traceSummary() async throws(OperatorError) -> TraceSummary {
+        try await acquire()
+        defer { limit.release() }
+        return try await connection.traceSummary()
+    }
+
     func send(
         _ order: Order,
         uid: String,

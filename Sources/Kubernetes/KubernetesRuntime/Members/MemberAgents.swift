@@ -83,22 +83,33 @@ final class MemberAgents: Sendable {
 
     /// By member. Pods without an agent are left out.
     func readTraces(from pods: [PodView]) async -> [String: TraceResponse] {
-        await withTaskGroup(of: (String, TraceResponse?).self) { group -> [String: TraceResponse] in
-            for pod in pods {
-                group.addTask { (pod.name, await self.readTrace(from: pod)) }
-            }
-            var responses: [String: TraceResponse] = [:]
-            for await (name, response) in group { responses[name] = response }
-            return responses
-        }
+        await ask(pods) { agent throws(OperatorError) in try await agent.trace() }
     }
 
-    private func readTrace(from pod: PodView) async -> TraceResponse? {
-        do throws(OperatorError) {
-            guard let agent = try connect(to: pod) else { return nil }
-            return TraceResponse.success(try await agent.trace())
-        } catch {
-            return TraceResponse.failure(error)
+    func readTraceSummaries(
+        from pods: [PodView]
+    ) async -> [String: Result<TraceSummary, OperatorError>] {
+        await ask(pods) { agent throws(OperatorError) in try await agent.traceSummary() }
+    }
+
+    private func ask<Reply: Sendable>(
+        _ pods: [PodView],
+        _ request: @escaping @Sendable (any AgentConnection) async throws(OperatorError) -> Reply
+    ) async -> [String: Result<Reply, OperatorError>] {
+        await withTaskGroup(of: (String, Result<Reply, OperatorError>?).self) { group in
+            for pod in pods {
+                group.addTask {
+                    do throws(OperatorError) {
+                        guard let agent = try self.connect(to: pod) else { return (pod.name, nil) }
+                        return (pod.name, .success(try await request(agent)))
+                    } catch {
+                        return (pod.name, .failure(error))
+                    }
+                }
+            }
+            var responses: [String: Result<Reply, OperatorError>] = [:]
+            for await (name, response) in group { responses[name] = response }
+            return responses
         }
     }
 

@@ -1,3 +1,4 @@
+package import AgentProtocol
 package import Planning
 
 /// Recognizes a record that was put back from an older copy, such as a backup of the namespace.
@@ -14,8 +15,11 @@ package struct RollbackCheck {
     }
 
     /// What shows that a volume of this cluster has seen a later record; nil if nothing does.
-    package func evidence(from member: String, epoch seen: UInt64, copy: ClusterRecord?) -> String?
-    {
+    package func evidence(
+        from member: String,
+        epoch seen: UInt64,
+        copy: TraceSummary.Copy?
+    ) -> String? {
         if seen > epoch || (seen == epoch && !hasSentOrders) {
             return "the agent of \(member) has received orders of epoch \(seen)"
         }

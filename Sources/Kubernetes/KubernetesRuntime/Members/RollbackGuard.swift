@@ -47,7 +47,7 @@ final class RollbackGuard: Sendable {
         }
         if !pods.isEmpty { try await shared.ensureSecret(record) }
         let check = makeCheck(record)
-        let responses = await agents.readTraces(from: pods)
+        let responses = await agents.readTraceSummaries(from: pods)
         for (name, response) in responses.sorted(by: { $0.key < $1.key }) {
             guard case .success(let report) = response, report.trace.stampedUID == record.uid
             else { continue }
