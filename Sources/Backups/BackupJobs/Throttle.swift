@@ -1,3 +1,4 @@
+import Backup
 import Controller
 import EtcdAdmin
 import Glibc
@@ -32,8 +33,7 @@ final class Throttle: Sendable {
     /// The same for a thread. What remains of a long pause is added to the next.
     func block() {
         let pause = min(nextPause(), .milliseconds(500))
-        guard pause > .zero else { return }
-        usleep(UInt32(pause / .microseconds(1)))  // because its callers are synchronous
+        if pause > .zero { sleep(for: pause) }
     }
 
     private func nextPause() -> Duration {
