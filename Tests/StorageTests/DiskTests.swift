@@ -36,6 +36,19 @@ import Testing
         }
     }
 
+    @Test func `paced writes sync every 16 MiB`() throws {
+        let disk = MemoryDisk()
+        let file = try disk.open("/large", .create)
+        let (before, piece) = (disk.syncs, [UInt8](repeating: 1, count: 5 << 20))
+        var syncs: [Int] = []
+        for index in 0..<7 {
+            try file.writePaced(piece, at: Int64(index * piece.count))
+            syncs.append(disk.syncs - before)
+        }
+        #expect(syncs == [0, 0, 0, 1, 1, 1, 2])
+        #expect(try file.size() == 35 << 20)
+    }
+
     @Test(arguments: Subject.allCases)
     func `a link is what it leads to, and goes by itself`(subject: Subject) throws {
         try withDisk(subject) { disk, root in

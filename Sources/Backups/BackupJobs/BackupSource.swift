@@ -138,7 +138,7 @@ extension BackupSource {
             let result = await stream.next()
             guard let piece = try result.mapError(refusal).get() else { break }
             let start = size
-            try onDisk { () throws(DiskError) in try file.write(piece.bytes, at: start) }
+            try onDisk { () throws(DiskError) in try file.writePaced(piece.bytes, at: start) }
             size += Int64(piece.bytes.count)
             tail += piece.bytes
             if tail.count > sumBytes {

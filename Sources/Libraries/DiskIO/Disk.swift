@@ -111,6 +111,18 @@ extension DiskFile {
     package func write(_ bytes: [UInt8], at offset: Int64) throws(DiskError) {
         try write(unsafe bytes.span.bytes, at: offset)
     }
+
+    /// Writes the next part of a large file, and waits for the disk every 16 MiB. Otherwise the
+    /// kernel would flush gigabytes at once, and delay the syncs of every log on that disk.
+    package func writePaced(_ bytes: [UInt8], at offset: Int64) throws(DiskError) {
+        try write(bytes, at: offset)
+        let end = offset + Int64(bytes.count)
+        if end >> 24 != offset >> 24 {
+            try sync()
+        } else if end >> 22 != offset >> 22 {
+            startWriteback()
+        }
+    }
 }
 
 extension Disk {

@@ -44,7 +44,7 @@ package enum ObjectFile {
         var (snapshotHash, objectHash) = (SHA256(), SHA256())
         var (read, written): (Int64, Int64) = (0, 0)
         func write(_ bytes: [UInt8]) throws(DiskError) {
-            try object.write(bytes, at: written)
+            try object.writePaced(bytes, at: written)
             objectHash.update(data: bytes)
             written += Int64(bytes.count)
         }

@@ -63,7 +63,7 @@ struct BoltPages {
 
     private mutating func flush() throws(BoltError) {
         do throws(DiskError) {
-            try file.write(buffer, at: Int64(bufferStart) * Int64(pageSize))
+            try file.writePaced(buffer, at: Int64(bufferStart) * Int64(pageSize))
         } catch {
             throw .disk(error)
         }

@@ -5,7 +5,7 @@ import Raft
 /// of their names, the rows of each in the order of their keys.
 ///
 /// The file is whole only after `finish`, which writes the first two pages; before that no reader
-/// takes it for a database. Nothing is synced here.
+/// takes it for a database. The caller syncs it, if it must be durable.
 package final class BoltWriter {
     private var pages: BoltPages
     private var root = BoltTree()
