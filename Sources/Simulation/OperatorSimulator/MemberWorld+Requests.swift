@@ -99,7 +99,7 @@ extension Replica {
         probe.memberID = EtcdMemberID(id)
         probe.leaderID = leader == 0 ? nil : EtcdMemberID(leader)
         probe.revision = story.revision
-        probe.version = "3.5.0"
+        probe.version = "3.5.33"
         probe.isLearner = isLearner
         probe.appliedIndex = UInt64(applied)
     }
