@@ -134,6 +134,21 @@ import Testing
         #expect(report(seen).condition(.stalled)?.reason == "RestoreFailed")
     }
 
+    @Test(arguments: [true, false])
+    func `the old members start again after a restore gave up`(lacksRoom: Bool) {
+        let stopped = fetched(Orders.cluster(Orders.record(.bootstrapped), running: false))
+        var seen = stopped.with { record in
+            record.reserveSeed(at: Orders.now.wall)
+            record.reservedSeed?.stoppedFor = "back"
+        }
+        seen = later(120, seen)
+        seen.seedAbsence =
+            lacksRoom ? noRoom : Absence("orders-3: node is down", isTransient: false)
+        #expect(plan(seen).steps.contains(.start(member: "orders-0", as: .existing)))
+        seen.seedAbsence = nil
+        #expect(plan(seen).steps == [begin])
+    }
+
     @Test func `a restore takes the old members' room, or gives the cluster back`() {
         let all = ["orders-0", "orders-1", "orders-2"]
         #expect(plan(building()).steps == [.makeRoom(members: all)])

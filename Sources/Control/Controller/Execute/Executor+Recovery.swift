@@ -49,11 +49,13 @@ extension Executor {
         try await changeMembers(&record) { record in
             record.restores = (record.restores ?? []) + [entry]
             record.beginRecovery(recovery, voters: voters)
-            if seen.seedAbsence != nil { record.reservedSeed?.stoppedFor = prepared.id }
         }
     }
 
-    func cancelRecovery(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+    func cancelRecovery(
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
         let busy = Outcome.notYet("a recovery process has not exited yet")
         guard try await clearUnreservedSeed(record) else { return busy }
         // If this step is interrupted, the recovery may go on, and must not count on its survivor.
@@ -61,7 +63,11 @@ extension Executor {
             try await changeMembers(&record) { $0.abandonSurvivor() }
         }
         guard try await volumes.clearRecoveryWork() else { return busy }
-        try await changeMembers(&record) { $0.cancelRecovery() }
+        let restore = record.recovery?.restore?.id
+        try await changeMembers(&record) { record in
+            if seen.seedAbsence != nil { record.reservedSeed?.stoppedFor = restore }
+            record.cancelRecovery()
+        }
         return .done
     }
 

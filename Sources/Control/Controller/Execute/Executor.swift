@@ -214,7 +214,7 @@ package struct Executor: Sendable {
         case .releaseSeed: return try await releaseSeed(&record)
         case .beginRestore(let prepared): try await beginRestore(prepared, &record, seen)
         case .beginRecovery: try await beginRecovery(&record, seen)
-        case .cancelRecovery: return try await cancelRecovery(&record)
+        case .cancelRecovery: return try await cancelRecovery(&record, seen)
         case .chooseSurvivor(let name): return try await chooseSurvivor(name, &record, seen)
         case .deferSalvage: return try await deferSalvage(&record, seen)
         case .salvage: return try await salvage(&record)

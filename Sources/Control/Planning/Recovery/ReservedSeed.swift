@@ -5,7 +5,7 @@ package import ClusterAPI
 package struct ReservedSeed: Hashable, Sendable, Codable {
     package var ordinal: Int
     package var at: Timestamp
-    /// The ID of the restore that has stopped the members to make room for it. Each tries once.
+    /// The ID of the restore that stopped the members and waited for it in vain. Each tries once.
     package var stoppedFor: String?
 }
 

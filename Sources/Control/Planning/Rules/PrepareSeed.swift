@@ -22,13 +22,17 @@ extension ClusterView {
         let running = members.filter { $0.isRunning && $0.record.launch != nil }
         let model = running.first { $0.record.isVoter && $0.health == .healthy } ?? running.first
         // Otherwise there is no service to keep up.
-        guard RestoreOrigin(id: prepared.id) == .requested, isMeantToRun, !hasLostQuorum, let model
+        guard RestoreOrigin(id: prepared.id) == .requested, isMeantToRun, !hasLostQuorum
         else { return nil }
-        let why = "spec.restore (id \(prepared.id)) requests \(prepared.source)"
-        let phase: Plan.Phase = voters.hasQuorum ? .running : .recovering
-        if let reserved = record.reservedSeed, let absence = seen.seedAbsence {
+        // Members that were stopped in vain must start again, so it does not matter if none runs.
+        if let reserved = record.reservedSeed, let absence = seen.seedAbsence,
+            model != nil || reserved.stoppedFor == prepared.id
+        {
             return awaitSeed(reserved, absence, for: prepared.id, &findings)
         }
+        guard let model else { return nil }
+        let why = "spec.restore (id \(prepared.id)) requests \(prepared.source)"
+        let phase: Plan.Phase = voters.hasQuorum ? .running : .recovering
         let build = seen.seedBuild(from: prepared)
         if let build, let failure = build.failure, seen.runningStep?.preparesSeed != true {
             findings.note(.unmet, .restoreFailed, "cannot start restore \(prepared.id): \(failure)")
