@@ -84,6 +84,19 @@ import Testing
         #expect(plan(seen).steps == [.compareHashes])
     }
 
+    @Test func `a comparison that missed a voter is repeated once`() {
+        var seen = Orders.healthy()
+        seen.comparedAt = seen.now.monotonic - .seconds(1)
+        seen.comparisons = [comparison(60, [7, 7, 7]), comparison(1, [7, 0, 7])]
+        #expect(plan(seen).steps.isEmpty)
+        seen.comparisons = [comparison(60, [7, 7, 7]), comparison(3, [7, 0, 7])]
+        #expect(plan(seen).steps == [.compareHashes])
+        for repeated in [comparison(3, [7, 0, 7]), comparison(3, [7, 7, 7])] {
+            seen.comparisons = [comparison(6, [7, 0, 7]), repeated]
+            #expect(plan(seen).steps.isEmpty)
+        }
+    }
+
     @Test func `a comparison that took minutes still lets a learner be promoted`() {
         // The learner's trial began again when the comparison had ended.
         var seen = joined

@@ -85,7 +85,7 @@ struct DataCheck {
     private static let validity = Duration.seconds(10)
     /// A mismatch does not go away by itself, and each comparison reads every database.
     private static let validityOfMismatch = Duration.seconds(60)
-    private static let retryInterval = Duration.seconds(2)
+    static let retryInterval = Duration.seconds(2)
 }
 
 extension HashComparison {

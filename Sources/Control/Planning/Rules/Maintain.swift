@@ -19,8 +19,20 @@ extension ClusterView {
             let why = "\(started.name) has started since the last hash check"
             return [.act(.compareHashes, because: why, .running)]
         }
+        if isHashCheckWorthRepeating {
+            return [.act(.compareHashes, because: "the last hash check missed a voter", .running)]
+        }
         guard elapsed(since: seen.comparedAt) >= interval else { return [] }
         return [.act(.compareHashes, because: "the periodic hash check is due", .running)]
+    }
+
+    /// A voter that has just started may miss a check. Each check reads every database, so it is
+    /// repeated only once.
+    private var isHashCheckWorthRepeating: Bool {
+        let names = members.map(\.name)
+        let inconclusive = seen.comparisons.filter { $0.verdict(voters: names) == .unknown }
+        guard let last = seen.comparisons.last, inconclusive == [last] else { return false }
+        return elapsed(since: last.at) >= DataCheck.retryInterval
     }
 }
 
