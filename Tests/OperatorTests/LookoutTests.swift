@@ -33,8 +33,10 @@ extension LocalRuntimeTests {
         let runtime = try stage.runtime()
         _ = try stage.start(stage.waiting, with: runtime)
         let answers = Flag()
+        let root = stage.root
         let hang = { @Sendable (path: String) in
-            while path.contains("/members"), !answers.isSet { sched_yield() }
+            // The scan also looks at the members of other tests.
+            while path.contains(root), path.contains("/members"), !answers.isSet { sched_yield() }
         }
         let next = LocalRuntime(
             root: stage.root,
