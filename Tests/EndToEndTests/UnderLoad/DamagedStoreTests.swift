@@ -169,6 +169,11 @@ extension EndToEndTests.HealingUnderLoadTests {
         try await eventually("it is in the stores") {
             try stores.allSatisfy { try $0.holds("what everybody holds") }
         }
+        // As above, the copy needs a complete commit.
+        _ = try await cluster.etcdctl("put", "second", "the next commit")
+        try await eventually("that is in the stores too") {
+            try stores.allSatisfy { try $0.holds("the next commit") }
+        }
         // One copy for both: its last commit may not be over, and the other's be.
         let before = Data(try readFile(stores[0].path))
         _ = try await cluster.etcdctl("put", "last", "what one will hold")
