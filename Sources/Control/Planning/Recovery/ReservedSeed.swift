@@ -5,7 +5,7 @@ package import ClusterAPI
 package struct ReservedSeed: Hashable, Sendable, Codable {
     package var ordinal: Int
     package var at: Timestamp
-    /// The ID of the restore that stopped the members and waited for it in vain. Each tries once.
+    /// The ID of a restore that was canceled while the seed was absent. It stops the members once.
     package var stoppedFor: String?
 }
 

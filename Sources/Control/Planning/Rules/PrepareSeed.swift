@@ -24,7 +24,7 @@ extension ClusterView {
         // Otherwise there is no service to keep up.
         guard RestoreOrigin(id: prepared.id) == .requested, isMeantToRun, !hasLostQuorum
         else { return nil }
-        // Members that were stopped in vain must start again, so it does not matter if none runs.
+        // After a canceled attempt no member runs yet. Waiting for the seed lets them restart.
         if let reserved = record.reservedSeed, let absence = seen.seedAbsence,
             model != nil || reserved.stoppedFor == prepared.id
         {
