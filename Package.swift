@@ -22,6 +22,7 @@ let arguments: Target.Dependency = .product(
     name: "ArgumentParser",
     package: "swift-argument-parser"
 )
+let heaps: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
 // SwiftNIO links these two, so they are pinned too. SwiftPM warns unless a target names them.
 let atomics: Target.Dependency = .product(name: "Atomics", package: "swift-atomics")
 let deques: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
@@ -52,7 +53,7 @@ let programs: [Target] = [
 let store: [Target] = [
     .target(
         name: "Keyspace",
-        dependencies: ["Checksum", "EtcdProto", "PlainText", "ProtobufWire", protobuf]
+        dependencies: ["Checksum", "EtcdProto", "PlainText", "ProtobufWire", heaps, protobuf]
     ),
     .target(name: "LMDBStore", dependencies: ["CLinux", "CLMDB", "Keyspace", "Storage"]),
     .target(

@@ -125,7 +125,9 @@ import Testing
         }
         _ = driver.compact(driver.keyspace.revision)
         try driver.flush()
-        #expect(driver.keyspace.compactStep() == .working)
+        while driver.keyspace.pendingOperations == 0 {
+            try #require(driver.keyspace.compactStep() == .working)
+        }
         try driver.flush()
         #expect(driver.keyspace.compactStep() == .working)
         backend.reopen()
@@ -141,6 +143,31 @@ import Testing
             return true
         }
         #expect(rows == 1_500)
+    }
+
+    @Test(arguments: 0..<50)
+    func `rows are deleted in revision order, even when a compaction is taken over`(
+        stepsBefore: Int
+    ) throws {
+        var driver = try Driver(MemoryBackend())
+        driver.keyspace.compactionBatchLimit = 3
+        // Revisions 2 to 61, in descending order of keys.
+        for _ in 0..<3 {
+            for key in (10..<30).reversed() { _ = driver.put("k\(key)") }
+        }
+        var deleted: [Int64] = []
+        for (revision, steps) in [(Int64(41), stepsBefore), (61, 100)] {
+            _ = driver.compact(revision)
+            for _ in 0..<steps {
+                _ = driver.keyspace.compactStep()
+                guard let batch = driver.keyspace.sealBatch() else { continue }
+                deleted += batch.deletions.map(\.revision.main)
+                try driver.backend.commit(batch)
+                driver.keyspace.committed(batch.number)
+            }
+        }
+        #expect(deleted == Array(2...41))
+        #expect(driver.keyspace.finishedCompactRevision == 61)
     }
 
     @Test func `a transaction that reads what is compacted fails whole on every member`() throws {
@@ -196,7 +223,7 @@ import Testing
             #expect(driver.keyspace.compactStep() == .waiting)
             try driver.flush()
         }
-        // A step looks at 1,000 keys and rows; two rows of each key are deleted.
+        // A step deletes at most 1,000 rows; two rows of each key are deleted.
         #expect(most <= 11_000)
         #expect(waits >= 1)
         try driver.flush()

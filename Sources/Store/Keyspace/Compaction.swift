@@ -1,4 +1,8 @@
-/// A compaction under way: its rows are deleted slice by slice, in key order.
+import HeapModule
+
+/// A compaction under way. It removes revisions from the index in key order, and then deletes their
+/// rows in revision order. Rows are stored in that order, so each page is rewritten about once, and
+/// a crash never leaves a put without its later tombstone.
 ///
 /// Reads below its revision fail from the moment it is applied; the slices only free space, and
 /// each member may take its own time. If they are interrupted, the mark `scheduledCompactRev`
@@ -7,8 +11,10 @@ struct Compaction {
     let revision: Int64
     /// The batch with the mark: nothing is deleted before that is durable. 0 if it is.
     let scheduledIn: UInt64
-    /// The key to go on from.
-    var next: [UInt8] = []
+    /// The key to go on from; nil once the index is done.
+    var next: [UInt8]? = []
+    /// Rows that have left the index and are not deleted yet.
+    var obsolete = Heap<RecordKey>()
 
     init(revision: Int64, scheduledIn: UInt64) {
         self.revision = revision
@@ -37,20 +43,29 @@ extension Keyspace {
     /// Does a bounded part of the compaction that was ordered, for the owner to call while it has
     /// nothing better to do.
     package func compactStep() -> CompactionProgress {
-        guard var work = compaction else { return .idle }
-        guard hashesDue.isEmpty, pending.committedNumber >= work.scheduledIn,
-            pending.open.deletions.count < Keyspace.mostOpenDeletions
+        guard let scheduledIn = compaction?.scheduledIn else { return .idle }
+        // Taking the value avoids a copy of the heap.
+        guard hashesDue.isEmpty, pending.committedNumber >= scheduledIn,
+            pending.open.deletions.count < Keyspace.mostOpenDeletions, var work = compaction.take()
         else { return .waiting }
-        let slice = index.compact(at: work.revision, from: work.next, limit: compactionBatchLimit)
-        pending.delete(slice.dead)
-        counters.compactedRevisions += slice.dead.count
         counters.compactionSlices += 1
-        if let next = slice.next {
-            work.next = next
+        if let start = work.next {
+            let slice = index.compact(at: work.revision, from: start, limit: compactionBatchLimit)
+            for row in slice.dead { work.obsolete.insert(row) }
+            work.next = slice.next
+        }
+        if work.next == nil {
+            var rows: [RecordKey] = []
+            while rows.count < compactionBatchLimit, let row = work.obsolete.popMin() {
+                rows.append(row)
+            }
+            pending.delete(rows)
+            counters.compactedRevisions += rows.count
+        }
+        guard work.next == nil, work.obsolete.isEmpty else {
             compaction = work
             return .working
         }
-        compaction = nil
         finishedCompactRevision = work.revision
         write(.meta, MetaKey.finishedCompaction, RecordKey(Revision(main: work.revision)).bytes)
         return .finished(work.revision)
@@ -63,6 +78,8 @@ extension Keyspace {
         if hashesCompactions { hashesDue.append((revision, compactRevision)) }
         compactRevision = revision
         write(.meta, MetaKey.scheduledCompaction, RecordKey(Revision(main: revision)).bytes)
-        compaction = Compaction(revision: revision, scheduledIn: pending.open.number)
+        var work = Compaction(revision: revision, scheduledIn: pending.open.number)
+        if let unfinished = compaction { work.obsolete = unfinished.obsolete }
+        compaction = work
     }
 }
