@@ -84,6 +84,17 @@ import Testing
         #expect(plan(seen).steps == [.compareHashes])
     }
 
+    @Test func `voters are compared again if a member restarted during the comparison`() {
+        var seen = Orders.healthy()
+        let started = seen.now.monotonic - .seconds(10)
+        seen = seen.with(1) { $0.process = .running(processID: 8, since: started) }
+        seen.comparisons = [comparison(5, [7, 7, 7])]
+        seen.comparedAt = seen.comparisons[0].at
+        #expect(plan(seen).steps.isEmpty)
+        seen.comparisons[0].began = started - .seconds(1)
+        #expect(plan(seen).steps == [.compareHashes])
+    }
+
     @Test func `a comparison that missed a voter is repeated once`() {
         var seen = Orders.healthy()
         seen.comparedAt = seen.now.monotonic - .seconds(1)

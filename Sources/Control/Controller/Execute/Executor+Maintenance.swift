@@ -28,7 +28,7 @@ extension Executor {
         guard let revision = HashComparison.revision(among: revisions), revision > 0,
             let newest = revisions.max()
         else { throw MemberError(.notYet, "no member has reported its revision") }
-        var found = HashComparison(at: .zero, revision: revision, answers: [:])
+        var found = HashComparison(at: seen.now.monotonic, revision: revision, answers: [:])
         for voter in voters {
             guard let url = record.member(voter.name)?.clientURL else { continue }
             // A voter that does not respond is left out of the comparison.

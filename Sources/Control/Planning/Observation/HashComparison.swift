@@ -28,7 +28,8 @@ package struct HashComparison: Hashable, Sendable {
         case unknown
     }
 
-    /// On the monotonic clock.
+    /// When it began and ended, on the monotonic clock.
+    package var began: Duration
     package var at: Duration
     package var revision: Int64
     /// By member name, or by ID for an unmanaged voter. Members that returned no hash are absent.
@@ -41,6 +42,7 @@ package struct HashComparison: Hashable, Sendable {
     package var shortOfNewest: Set<String> = []
 
     package init(at: Duration, revision: Int64, answers: [String: Answer]) {
+        self.began = at
         self.at = at
         self.revision = revision
         self.answers = answers

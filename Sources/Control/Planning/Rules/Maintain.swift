@@ -13,8 +13,10 @@ extension ClusterView {
         }
         let interval = spec.maintenance.hashCheck
         guard voters.count > 1, interval > .zero else { return [] }
-        // Files can be damaged while a member is down, and it would serve them unchecked.
-        let started = members.first { $0.observed.startedAt.map { $0 > seen.comparedAt } ?? false }
+        // Files can be damaged while a member is down, and it would serve them unchecked. A check
+        // that was running when it started may have read them before the damage.
+        let checked = seen.comparisons.last?.began ?? seen.comparedAt
+        let started = members.first { $0.observed.startedAt.map { $0 > checked } ?? false }
         if let started {
             let why = "\(started.name) has started since the last hash check"
             return [.act(.compareHashes, because: why, .running)]
@@ -26,7 +28,7 @@ extension ClusterView {
         return [.act(.compareHashes, because: "the periodic hash check is due", .running)]
     }
 
-    /// A voter that has just started may miss a check. Each check reads every database, so it is
+    /// A compaction or an election can interrupt a check. Each check reads every database, so it is
     /// repeated only once.
     private var isHashCheckWorthRepeating: Bool {
         let names = members.map(\.name)
