@@ -15,7 +15,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                 number: 7,
                 ports: freePorts(2)[0..<2],
                 folder: folder.path,
-                flags: []
+                flags: loaded.kind == .ours ? ["--compatibility=3.7"] : []
             )
             let added = try await loaded.member("add", theirs.name, "--peer-urls=\(theirs.peer)")
             let initial = try #require(
