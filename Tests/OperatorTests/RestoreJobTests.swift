@@ -341,15 +341,20 @@ import Testing
         #expect(allowed == "backup full-1")
     }
 
-    @Test func `managed authentication admits such data once the members have TLS`() async throws {
-        let secured = DatabaseTraits(isAuthEnabled: true)
-        let early = try await restore(secured) { $0.accepted.spec.auth.enabled = true }
-        #expect(early.contains("the members do not have TLS yet"))
-        let managed = try await restore(secured) { record in
+    @Test(arguments: ["member-00/member", "member-00/older"])
+    func `managed authentication without TLS admits such data if the pinned binary enforces it`(
+        program: String
+    ) async throws {
+        let result = try await restore(DatabaseTraits(isAuthEnabled: true)) { record in
             record.accepted.spec.auth.enabled = true
-            record.applied.spec.tls.mode = .auto
+            record.members[0].launch = LaunchRecord(
+                program: program,
+                sha256: "00",
+                arguments: ["--compatibility=3.5"]
+            )
         }
-        #expect(managed == "backup full-1")
+        #expect(result.contains(program.hasSuffix("older") ? "does not enforce" : "backup full-1"))
+        #expect((result == "backup full-1") == program.hasSuffix("member"))
     }
 
     @Test(arguments: ["member-00/member", "member-00/older"])

@@ -92,21 +92,18 @@ import Testing
         #expect(plan(seen).steps == [.updateRootUsers])
     }
 
-    @Test func `restored data gets the managed users only on members that have TLS`() {
-        func outcome(_ record: ClusterRecord, _ edit: (inout ClusterSpec.Auth) -> Void)
-            -> RestoredAuth
-        {
-            var auth = ClusterSpec.Auth()
-            edit(&auth)
-            return RestoredAuth(auth, in: record, isEmbeddedRestore: true)
+    @Test func `restored data gets the managed users, although the members have no TLS`() {
+        func outcome(_ edit: (inout ClusterSpec.Auth) -> Void) -> RestoredAuth {
+            var record = DryRun().record
+            edit(&record.accepted.spec.auth)
+            return record.restoredAuth(of: record.members[0])
         }
-        let (plain, secure) = (DryRun().record, DryRun.secured().record)
-        #expect(outcome(secure) { $0.enabled = true } == .managed)
-        #expect(outcome(plain) { $0.enabled = true } == .kept)
-        #expect(outcome(plain) { $0.enabled = false } == .disabled)
-        #expect(outcome(secure) { _ in } == .kept)
-        #expect(outcome(plain) { $0.allowsUnauthenticated = true } == .disabled)
-        let both = outcome(plain) { auth in
+        #expect(outcome { $0.enabled = true } == .managed)
+        #expect(outcome { ($0.enabled, $0.allowsUnauthenticated) = (true, true) } == .managed)
+        #expect(outcome { $0.enabled = false } == .disabled)
+        #expect(outcome { _ in } == .kept)
+        #expect(outcome { $0.allowsUnauthenticated = true } == .disabled)
+        let both = outcome { auth in
             auth.allowsUnauthenticated = true
             auth.credentialsFile = "/operator.user"
         }

@@ -194,7 +194,9 @@ package struct RestoreJob: Sendable {
         // the newer writes in the store would only lose them.
         if record.recovery == nil || RestoreOrigin(id: prepared.id) != .dataLoss {
             try traits.checkAuthentication(of: prepared.source, spec, record)
-            if traits.embeddedAuth(spec, record) == .kept, spec.auth.allowsUnauthenticated != true {
+            if traits.embeddedAuth(spec, record) ?? .disabled != .disabled,
+                spec.auth.allowsUnauthenticated != true
+            {
                 try await checkEnforcement(for: prepared.source, record)
             }
         }

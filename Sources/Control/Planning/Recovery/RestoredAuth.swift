@@ -8,14 +8,10 @@ package enum RestoredAuth: Hashable, Sendable {
     /// The managed users get their current passwords, and authentication is enabled.
     case managed
 
-    /// - Parameters:
-    ///   - record: Nil if the cluster is yet to be created.
-    ///   - isEmbeddedRestore: Embedded members get a backup's data, not a survivor's.
-    package init(_ auth: ClusterSpec.Auth, in record: ClusterRecord?, isEmbeddedRestore: Bool) {
-        // Until members have TLS, they may be pinned to an `etcd-member` without authentication.
-        let hasTLS = record.map { $0.phase == .planned || $0.applied.spec.tls.isEnabled } ?? true
+    /// - Parameter isEmbeddedRestore: Embedded members get a backup's data, not a survivor's.
+    package init(_ auth: ClusterSpec.Auth, isEmbeddedRestore: Bool) {
         let mayOpen = auth.allowsUnauthenticated == true && !auth.hasCredentials
-        if auth.enabled == true, hasTLS {
+        if auth.enabled == true {
             self = .managed
         } else if auth.enabled == false || mayOpen && isEmbeddedRestore {
             self = .disabled
@@ -31,6 +27,6 @@ extension ClusterRecord {
         // Only a restore builds its seed before it begins.
         let isRestore = recovery == nil || recovery?.restore != nil
         let isEmbeddedRestore = isRestore && seed.launch?.isEmbedded != false
-        return RestoredAuth(accepted.spec.auth, in: self, isEmbeddedRestore: isEmbeddedRestore)
+        return RestoredAuth(accepted.spec.auth, isEmbeddedRestore: isEmbeddedRestore)
     }
 }

@@ -6,7 +6,7 @@ extension ClusterView {
     func restore(_ findings: inout Findings) -> [Proposal] {
         guard record.phase == .bootstrapped, let wanted = wantedRestore else { return [] }
         // A restore that sets or disables the passwords lets a locked-out operator in again.
-        let auth = RestoredAuth(spec.auth, in: record, isEmbeddedRestore: false)
+        let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
         let denial = seen.lockout != nil && auth != .kept ? nil : seen.refusal
         // With the members stopped, any of these would leave the restore unable to finish.
         if let why = dataInUse ?? unreadableDirectory ?? denial ?? unmanagedVoterBlocker {

@@ -53,9 +53,12 @@ extension PodRuntime {
             digest = try await copySnapshot(snapshot.snapshot, from: source, to: target)
         }
         var sent = record
-        // Older agents would decide otherwise for a restore that has not begun.
-        if record.recovery == nil, record.restoredAuth(of: member) == .disabled {
-            sent.accepted.spec.auth.enabled = false
+        // Older agents keep the data's authentication in a restore that has not begun, and in a
+        // cluster without TLS.
+        switch record.restoredAuth(of: member) {
+        case .disabled where record.recovery == nil: sent.accepted.spec.auth.enabled = false
+        case .managed where !record.applied.spec.tls.isEnabled: sent.applied.spec.tls.mode = .auto
+        default: break
         }
         let order = Order.seed(
             member: member,

@@ -32,7 +32,7 @@ package struct DatabaseTraits: Hashable, Sendable {
         guard isAuthEnabled, spec.isEmbedded || record?.hasEmbeddedMembers == true else {
             return nil
         }
-        return RestoredAuth(spec.auth, in: record, isEmbeddedRestore: true)
+        return RestoredAuth(spec.auth, isEmbeddedRestore: true)
     }
 
     /// Throws if embedded members would get data with authentication, and the spec does not say how
@@ -43,17 +43,12 @@ package struct DatabaseTraits: Hashable, Sendable {
         _ record: ClusterRecord?
     ) throws(OperatorError) {
         guard embeddedAuth(spec, record) == .kept, !spec.auth.hasCredentials else { return }
-        let choices =
-            "set spec.auth.enabled to true to use the operator's passwords, "
-            + "spec.auth.credentialsFile to a root user of the backup, or "
-            + "spec.auth.allowUnauthenticated to true to turn authentication off"
-        let isEarly = spec.auth.enabled == true
-        let lack = isEarly ? "the members do not have TLS yet" : "the operator has no user for it"
         throw OperatorError(
             .refused,
-            "\(source) has authentication enabled, and \(lack)",
-            remedy: isEarly
-                ? "wait for the rollout, or set spec.auth.allowUnauthenticated to true" : choices
+            "\(source) has authentication enabled, and the operator has no user for it",
+            remedy: "set spec.auth.enabled to true to use the operator's passwords, "
+                + "spec.auth.credentialsFile to a root user of the backup, or "
+                + "spec.auth.allowUnauthenticated to true to turn authentication off"
         )
     }
 
