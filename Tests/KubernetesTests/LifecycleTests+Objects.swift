@@ -16,7 +16,7 @@ extension LifecycleTests {
     /// A cluster whose members run, with the image of `makeRuntime`.
     func launchedRecord() -> ClusterRecord {
         var record = newRecord()
-        record.phase = .bootstrapped
+        record.activity = .serving
         for index in record.members.indices {
             record.members[index].launched = true
             record.members[index].launch = LaunchRecord(program: "a", sha256: "", arguments: [])

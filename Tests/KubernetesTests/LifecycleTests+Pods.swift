@@ -17,7 +17,7 @@ extension LifecycleTests {
         var pvc = ClusterSpec.Backup.PVC()
         pvc.claimName = "backups"
         record.accepted.spec.backup.store.pvc = pvc
-        record.phase = .bootstrapped
+        record.activity = .serving
         server.put(.claims, ["metadata": ["name": "backups"]])
         return record
     }

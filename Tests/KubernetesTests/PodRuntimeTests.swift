@@ -113,7 +113,7 @@ private func newRecord() -> ClusterRecord {
         var record = newRecord()
         await runtime.maintain(record)
         #expect(server.object("PersistentVolumeClaim/db-1-u1") != nil)
-        record.phase = .bootstrapped
+        record.activity = .serving
         for index in record.members.indices { record.members[index].launched = true }
         server.put(nil, at: "Pod/db-0")
         server.put(nil, at: "PersistentVolumeClaim/db-1-u1")

@@ -24,7 +24,7 @@ import Testing
             record.applied = record.accepted
             // Gives the members https peer URLs.
             record.place(in: record.members.map(\.slot))
-            record.phase = .bootstrapped
+            record.activity = .serving
             for index in record.members.indices {
                 var launch = LaunchRecord(program: "member", sha256: "00", arguments: [])
                 launch.tls = LaunchTLS(trustHash: "h", requiresClientCertificate: true)

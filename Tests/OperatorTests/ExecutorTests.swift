@@ -80,8 +80,8 @@ import Testing
     static let usingData: [Step] = [
         .start(member: "orders-0", as: .existing), .resetFailedStart(member: "orders-0"), .discard,
         .trash(member: "orders-0"), .putAside(member: "orders-1", from: "orders-0"),
-        .putBack(member: "orders-1", from: "orders-0"), .chooseSurvivor(member: "orders-0"),
-        .salvage, .retireOld,
+        .putBack(member: "orders-1", from: "orders-0"), .rebuild(.chooseSurvivor(member: "orders-0")),
+        .rebuild(.salvage), .rebuild(.retireOld),
     ]
 
     @Test(arguments: usingData)
@@ -144,7 +144,7 @@ import Testing
         _ = try await desk.run(.stop(members: ["orders-0"]))
         try desk.recover(from: "orders-0")
         // What the restore has taken the place of can be had back from there only.
-        try await desk.run(.retireOld)
+        try await desk.run(.rebuild(.retireOld))
         guard case .discarded(let place) = try await desk.run(.discard) else {
             Issue.record("it was not discarded")
             return
@@ -202,7 +202,7 @@ import Testing
         let planned = record
         var wanted = ClusterSpec.Restore()
         wanted.id = "back"
-        let restore = Step.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 0)))
+        let restore = Step.rebuild(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 0))))
         await #expect(throws: OperatorError.self) {
             try await run(restore, &record, at: "/state")
         }

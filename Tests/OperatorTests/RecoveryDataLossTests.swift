@@ -90,28 +90,28 @@ import Testing
         async throws
     {
         let fixture = try Fixture(survivors: 1)
-        try await fixture.run(.chooseSurvivor(member: "orders-0"))
-        try await fixture.run(.salvage)
+        try await fixture.run(.rebuild(.chooseSurvivor(member: "orders-0")))
+        try await fixture.run(.rebuild(.salvage))
         fixture.tools.failure.withLock { $0 = OperatorError(.process, "killed") }
-        await #expect(throws: OperatorError.self) { try await fixture.run(.buildSeed) }
+        await #expect(throws: OperatorError.self) { try await fixture.run(.rebuild(.buildSeed)) }
         #expect(try fixture.recordCopy(of: "orders-3")?.incarnation == 1)
         fixture.tools.failure.withLock { $0 = nil }
-        try await fixture.run(.buildSeed)
+        try await fixture.run(.rebuild(.buildSeed))
         #expect(try fixture.recordCopy(of: "orders-3")?.incarnation == 2)
     }
 
     @Test func `a survivor that is abandoned after failed salvages is marked damaged`() async throws
     {
         let fixture = try Fixture(survivors: 2)
-        try await fixture.run(.chooseSurvivor(member: "orders-1"))
+        try await fixture.run(.rebuild(.chooseSurvivor(member: "orders-1")))
         fixture.tools.failure.withLock { $0 = OperatorError(.process, "killed") }
         for _ in 0..<2 {
-            await #expect(throws: OperatorError.self) { try await fixture.run(.salvage) }
+            await #expect(throws: OperatorError.self) { try await fixture.run(.rebuild(.salvage)) }
         }
         let failed = try #require(try fixture.directory.record()?.recovery)
         #expect(failed.source?.survivor == "orders-1" && failed.failedSalvages == 2)
         #expect(failed.lastFailure?.message == "killed")
-        try await fixture.run(.abandonSurvivor(damage: "cannot snapshot its data: killed"))
+        try await fixture.run(.rebuild(.abandonSurvivor(damage: "cannot snapshot its data: killed")))
         let record = try #require(fixture.record)
         let recovery = try #require(record.recovery)
         #expect(recovery.phase == .stopping && recovery.source == nil)
@@ -144,8 +144,8 @@ import Testing
         var prepared = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
         prepared.revision = 7
         fixture.record?.recovery?.restore = prepared
-        try await fixture.run(.chooseSurvivor(member: nil))
-        try await fixture.run(.buildSeed)
+        try await fixture.run(.rebuild(.chooseSurvivor(member: nil)))
+        try await fixture.run(.rebuild(.buildSeed))
         let first = fixture.tools.firstRevision.withLock { $0 }
         #expect(first > reported)
     }

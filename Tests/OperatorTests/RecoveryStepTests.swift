@@ -14,7 +14,7 @@ import Testing
 /// The steps of a recovery, with what can go wrong in them (safety rules 3 to 5, 9, 12 and 19).
 @Suite struct RecoveryStepTests {
     /// The member with the newest WAL in a default `Desk`.
-    private let chooseNewest = Step.chooseSurvivor(member: "orders-1")
+    private let chooseNewest = Step.rebuild(.chooseSurvivor(member: "orders-1"))
 
     /// Tools that say what the test wants, and remember what they were given.
     private final class ScriptedTools: RecoveryTools {
@@ -150,11 +150,11 @@ import Testing
         try await desk.run(chooseNewest)
         #expect(desk.recovery?.source?.survivor == "orders-1")
         #expect(desk.recovery?.source?.lastTerm == 3 && desk.recovery?.source?.lastIndex == 4)
-        try await desk.run(.salvage)
-        try await desk.run(.buildSeed)
+        try await desk.run(.rebuild(.salvage))
+        try await desk.run(.rebuild(.buildSeed))
         #expect(desk.known.members.map(\.name) == ["orders-3"])
         #expect(desk.known.incarnation == 2)
-        try await desk.run(.retireOld)
+        try await desk.run(.rebuild(.retireOld))
         #expect(desk.recovery == nil)
         // The old members' data is kept, stamped; copies are not.
         #expect(desk.names("members/trash")?.count == 2)
@@ -177,7 +177,7 @@ import Testing
             peerURL: ""
         )
         try desk.directory.save(ClusterStatus(members: [lost]))
-        for step in [chooseNewest, .salvage, .buildSeed] { try await desk.run(step) }
+        for step in [chooseNewest, .rebuild(.salvage), .rebuild(.buildSeed)] { try await desk.run(step) }
         let loss = try #require(try desk.directory.record()?.lastDataLoss)
         #expect(loss.incarnation == 2 && loss.source == "member orders-1")
         #expect(loss.highestRevision == 90 && loss.recoveredRevision == 5)
@@ -187,7 +187,7 @@ import Testing
         let departure = Departure(.dataDiffers, "", at: Timestamp(seconds: 0))
         let alone = try Desk(logs: [(2, 9)])
         alone.record?.update("orders-0") { $0.departure = departure }
-        let outcome = try await alone.run(.chooseSurvivor(member: "orders-0"))
+        let outcome = try await alone.run(.rebuild(.chooseSurvivor(member: "orders-0")))
         guard case .changed(_, let to) = outcome else {
             Issue.record("nobody was chosen")
             return
@@ -201,11 +201,11 @@ import Testing
         let desk = try Desk()
         try await desk.run(chooseNewest)
         desk.disk.setCapacity(256 << 20)
-        let error = await desk.fails(.salvage)
+        let error = await desk.fails(.rebuild(.salvage))
         #expect(error.contains("not enough free space") && error.contains(", need "), "\(error)")
         #expect(desk.names("recovery") == nil)
         desk.disk.setCapacity(.max)
-        try await desk.run(.salvage)
+        try await desk.run(.rebuild(.salvage))
         #expect(desk.recovery?.phase == .building)
     }
 
@@ -218,9 +218,9 @@ import Testing
         wanted.id = "a"
         desk.record?.recovery?.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
-        _ = await desk.fails(.salvage)
+        _ = await desk.fails(.rebuild(.salvage))
         #expect(desk.recovery?.phase == .salvaging)
-        try await desk.run(.skipSalvage)
+        try await desk.run(.rebuild(.skipSalvage))
         #expect(desk.recovery?.lastFailure == nil)
         #expect(desk.recovery?.phase == .building && desk.recovery?.salvaged == nil)
         // Rule 8: it can be undone all the same, with the newest log of those that were not tried.
@@ -228,8 +228,8 @@ import Testing
         let begun = Timestamp(seconds: 0)
         let restore = RestoreRecord(id: "a", begun: begun, source: "", revision: 0)
         #expect(try desk.directory.saved(before: restore) == nil)
-        try await desk.run(.buildSeed)
-        try await desk.run(.retireOld)
+        try await desk.run(.rebuild(.buildSeed))
+        try await desk.run(.rebuild(.retireOld))
         let saved = try desk.directory.saved(before: restore)
         #expect(saved?.file?.hasPrefix("\(desk.directory.trash)/") == true)
         #expect(saved?.file?.hasSuffix("-orders-0") == true)
@@ -253,14 +253,14 @@ import Testing
         let desk = try await deferredRestore()
         #expect(desk.recovery?.phase == .building)
         #expect(desk.recovery?.deferred?.members == ["orders-1", "orders-0"])
-        for step in [Step.buildSeed, .retireOld] { try await desk.run(step) }
+        for step in [Step.rebuild(.buildSeed), .rebuild(.retireOld)] { try await desk.run(step) }
         #expect(desk.recovery == nil && desk.known.lastDataLoss == nil)
         #expect(desk.names("backup/safety") == ["a.pending"])
         #expect(try savedData(desk).hasSuffix("-orders-1"))
         let marker = "\(desk.directory.path)/backup/safety/a.pending"
         let pending = try desk.disk.read(marker)
 
-        let outcome = try await desk.run(.saveReplacedData(restore: "a"))
+        let outcome = try await desk.run(.rebuild(.saveReplacedData(restore: "a")))
         let source = "the data of orders-1 in the trash"
         #expect(outcome == .changed(from: source, to: "a snapshot at revision 5"))
         #expect(try savedData(desk).hasSuffix("/backup/safety/a.db"))
@@ -268,7 +268,7 @@ import Testing
 
         // As after a crash before the last line.
         try desk.disk.replace(marker, with: pending)
-        let repeated = try await desk.run(.saveReplacedData(restore: "a"))
+        let repeated = try await desk.run(.rebuild(.saveReplacedData(restore: "a")))
         #expect(repeated == .unchanged)
         #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
     }
@@ -277,8 +277,8 @@ import Testing
         let desk = try Desk()
         desk.record?.recovery?.restore = restoreA
         desk.record?.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 4)
-        for step in [Step.deferSalvage, .buildSeed, .retireOld] { try await desk.run(step) }
-        let outcome = try await desk.run(.saveReplacedData(restore: "a"))
+        for step in [Step.rebuild(.deferSalvage), .rebuild(.buildSeed), .rebuild(.retireOld)] { try await desk.run(step) }
+        let outcome = try await desk.run(.rebuild(.saveReplacedData(restore: "a")))
         let source = "the data of orders-1 in the trash"
         #expect(outcome == .changed(from: source, to: "a snapshot at revision 5"))
     }
@@ -294,7 +294,7 @@ import Testing
         let desk = try Desk()
         var recovery = try #require(desk.recovery)
         desk.record?.recovery = nil
-        for step in [Step.reserveSeed, .prepareSeed(restoreA, like: "orders-0")] {
+        for step in [Step.rebuild(.reserveSeed), .rebuild(.prepareSeed(restoreA, like: "orders-0"))] {
             try await desk.run(step)
         }
         let revision: Int64 = change == "revision" ? 200_000_000 : 5
@@ -303,7 +303,7 @@ import Testing
         desk.record?.recovery = recovery
         if change == "authentication" { desk.record?.accepted.spec.auth.enabled = false }
         if change == "data" { try desk.disk.removeAll(desk.directory.member("orders-3").data) }
-        for step in [chooseNewest, .buildSeed] { try await desk.run(step) }
+        for step in [chooseNewest, .rebuild(.buildSeed)] { try await desk.run(step) }
 
         let builds = desk.tools.restored.withLock { $0 }
         let last = try #require(builds.last)
@@ -315,7 +315,7 @@ import Testing
     @Test func `a withdrawn restore leaves no seed behind`() async throws {
         let desk = try Desk()
         desk.record?.recovery = nil
-        for step in [Step.reserveSeed, .prepareSeed(restoreA, like: "orders-0"), .releaseSeed] {
+        for step in [Step.rebuild(.reserveSeed), .rebuild(.prepareSeed(restoreA, like: "orders-0")), .rebuild(.releaseSeed)] {
             try await desk.run(step)
         }
         #expect(desk.known.reservedSeed == nil)
@@ -324,9 +324,9 @@ import Testing
 
     @Test func `a deferred safety backup passes over deleted data`() async throws {
         let desk = try await deferredRestore()
-        for step in [Step.buildSeed, .retireOld] { try await desk.run(step) }
+        for step in [Step.rebuild(.buildSeed), .rebuild(.retireOld)] { try await desk.run(step) }
         try desk.disk.removeAll(try savedData(desk))
-        let outcome = try await desk.run(.saveReplacedData(restore: "a"))
+        let outcome = try await desk.run(.rebuild(.saveReplacedData(restore: "a")))
         let source = "the data of orders-0 in the trash"
         #expect(outcome == .changed(from: source, to: "a snapshot at revision 5"))
     }
@@ -335,12 +335,12 @@ import Testing
         async throws
     {
         let desk = try await deferredRestore()
-        for step in [Step.buildSeed, .retireOld] { try await desk.run(step) }
+        for step in [Step.rebuild(.buildSeed), .rebuild(.retireOld)] { try await desk.run(step) }
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
-        let error = await desk.fails(.saveReplacedData(restore: "a"))
+        let error = await desk.fails(.rebuild(.saveReplacedData(restore: "a")))
         #expect(error.contains("it was killed"))
         #expect(desk.names("saving") == nil && desk.names("backup/safety") == ["a.pending"])
-        try await desk.run(.skipReplacedData(restore: "a"))
+        try await desk.run(.rebuild(.skipReplacedData(restore: "a")))
         #expect(desk.names("backup/safety") == [])
         #expect(try savedData(desk).hasSuffix("-orders-0"))
     }
@@ -353,18 +353,18 @@ import Testing
         try desk.disk.createDirectory("/ssd")
         try desk.disk.rename(path, to: disk)
         try desk.disk.link(path, to: disk)
-        for step in [Step.buildSeed, .retireOld] { try await desk.run(step) }
+        for step in [Step.rebuild(.buildSeed), .rebuild(.retireOld)] { try await desk.run(step) }
         // A directory cannot be opened as a lock file.
         try desk.disk.removeAll(disk + "/data/member/lock")
         try desk.disk.createDirectory(disk + "/data/member/lock")
-        try await desk.run(.saveReplacedData(restore: "a"))
+        try await desk.run(.rebuild(.saveReplacedData(restore: "a")))
         #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
     }
 
     @Test func `a restore that abandons its survivor saves the next one first`() async throws {
         let desk = try await deferredRestore()
-        try await desk.run(.abandonSurvivor(damage: nil))
-        try await desk.run(.chooseSurvivor(member: "orders-0"))
+        try await desk.run(.rebuild(.abandonSurvivor(damage: nil)))
+        try await desk.run(.rebuild(.chooseSurvivor(member: "orders-0")))
         #expect(desk.recovery?.phase == .salvaging && desk.recovery?.deferred == nil)
     }
 
@@ -376,9 +376,9 @@ import Testing
         try desk.disk.createDirectory("/ssd")
         try desk.disk.rename(path, to: disk)
         try desk.disk.link(path, to: disk)
-        for step in [chooseNewest, .salvage, .buildSeed] { try await desk.run(step) }
+        for step in [chooseNewest, .rebuild(.salvage), .rebuild(.buildSeed)] { try await desk.run(step) }
         try desk.disk.createDirectory(disk + "/data/retired")
-        try await desk.run(.retireOld)
+        try await desk.run(.rebuild(.retireOld))
         #expect(desk.recovery == nil)
         #expect(try desk.disk.status(path) == nil)
         #expect(try desk.disk.status(disk + "/data/member") != nil)
@@ -389,22 +389,22 @@ import Testing
     {
         let desk = try Desk()
         try await desk.run(chooseNewest)
-        try await desk.run(.salvage)
+        try await desk.run(.rebuild(.salvage))
         var wanted = ClusterSpec.Restore()
         wanted.id = "data-loss-1"
-        try await desk.run(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1))))
+        try await desk.run(.rebuild(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1)))))
         // A tool may fail for want of memory, and have it again a moment later.
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
-        _ = await desk.fails(.buildSeed)
+        _ = await desk.fails(.rebuild(.buildSeed))
         #expect(desk.recovery?.lastFailure?.isDamage == false)
         desk.tools.failure.withLock { $0 = OperatorError(.damaged, "page 7 is torn") }
-        _ = await desk.fails(.buildSeed)
+        _ = await desk.fails(.rebuild(.buildSeed))
         #expect(desk.recovery?.lastFailure?.isDamage == true)
         #expect(desk.recovery?.restore != nil && desk.recovery?.failedBuilds == 2)
-        try await desk.run(.dropRestore)
+        try await desk.run(.rebuild(.dropRestore))
         #expect(desk.recovery?.restore == nil && desk.known.restores == [])
         desk.tools.failure.withLock { $0 = nil }
-        try await desk.run(.buildSeed)
+        try await desk.run(.rebuild(.buildSeed))
         #expect(desk.known.incarnation == 2)
     }
 
@@ -416,7 +416,7 @@ import Testing
             desk.record?.recovery?.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
             desk.record?.recovery?.restore?.revision = revision
             try await desk.run(chooseNewest)
-            try await desk.run(.salvage)
+            try await desk.run(.rebuild(.salvage))
             // That is at revision 5.
             #expect((desk.recovery?.restore != nil) == isKept)
         }
@@ -428,7 +428,7 @@ import Testing
         let desk = try Desk()
         var wanted = ClusterSpec.Restore()
         wanted.id = "data-loss-1"
-        try await desk.run(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1))))
+        try await desk.run(.rebuild(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1)))))
         #expect(desk.recovery != nil && desk.known.restores?.last?.begun == desk.recovery?.at)
     }
 
@@ -436,17 +436,17 @@ import Testing
         let desk = try Desk()
         try await desk.run(chooseNewest)
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
-        _ = await desk.fails(.salvage)
+        _ = await desk.fails(.rebuild(.salvage))
         #expect(desk.names("recovery") == nil)
         #expect(desk.recovery?.phase == .salvaging)
         desk.tools.failure.withLock { $0 = nil }
-        try await desk.run(.salvage)
+        try await desk.run(.rebuild(.salvage))
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
-        for _ in 0..<3 { _ = await desk.fails(.buildSeed) }
+        for _ in 0..<3 { _ = await desk.fails(.rebuild(.buildSeed)) }
         #expect(desk.names("members/trash") == nil)
         #expect(desk.recovery?.phase == .building)
         // What was begun of the new member is not taken for one when the recovery is called off.
-        try await desk.run(.cancelRecovery)
+        try await desk.run(.rebuild(.cancelRecovery))
         #expect(desk.recovery == nil && desk.names("recovery") == nil)
         #expect(desk.directory.member("orders-3").state(in: desk.known) == .gone)
     }
@@ -455,8 +455,8 @@ import Testing
         let desk = try Desk()
         try await desk.run(chooseNewest)
         desk.tools.failure.withLock { $0 = OperatorError(.damaged, "page 7 is torn") }
-        try await desk.run(.salvage)
-        try await desk.run(.abandonSurvivor(damage: nil))
+        try await desk.run(.rebuild(.salvage))
+        try await desk.run(.rebuild(.abandonSurvivor(damage: nil)))
         #expect(desk.recovery?.phase == .stopping && desk.recovery?.source == nil)
         guard case .damaged(let why) = desk.directory.member("orders-1").state(in: desk.known)
         else {
@@ -465,7 +465,7 @@ import Testing
         }
         #expect(why.contains("page 7 is torn"))
         desk.tools.failure.withLock { $0 = nil }
-        try await desk.run(.chooseSurvivor(member: "orders-0"))
+        try await desk.run(.rebuild(.chooseSurvivor(member: "orders-0")))
         #expect(desk.recovery?.source?.survivor == "orders-0")
     }
 }

@@ -247,7 +247,7 @@ import Testing
     }
 
     @Test func `a member's directory is as good as a snapshot, and stays as it is`() async throws {
-        let desk = try Desk { $0.phase = .bootstrapped }
+        let desk = try Desk { $0.activity = .serving }
         let data = "/state/clusters/default/orders/members/trash/1-orders-0/data"
         try desk.disk.createDirectory(data + "/member/wal")
         try desk.disk.replace(data + "/content", with: [1, 2, 3])
@@ -277,14 +277,14 @@ import Testing
     }
 
     @Test func `a compressed file is decompressed before it is checked`() async throws {
-        let desk = try Desk { $0.phase = .bootstrapped }
+        let desk = try Desk { $0.activity = .serving }
         let archive = try fixture("rke.zip")
         #expect(try await fetchFile(archive, on: desk) == "/input")
         let prepared = try desk.prepared()
         let snapshot = try desk.disk.read("/state/clusters/default/orders/\(prepared.snapshot)")
         #expect(prepared.hasHash && snapshot.count == 262_176)
 
-        let secured = try Desk { $0.phase = .bootstrapped }
+        let secured = try Desk { $0.activity = .serving }
         secured.traits = DatabaseTraits(isAuthEnabled: true)
         let refusal = try await fetchFile(archive, on: secured)
         #expect(refusal.contains("/input has authentication enabled"))
@@ -292,7 +292,7 @@ import Testing
 
     @Test func `decompression stops at the reserve of free space and leaves nothing`() async throws
     {
-        let desk = try Desk { $0.phase = .bootstrapped }
+        let desk = try Desk { $0.activity = .serving }
         let used = Int64.max - (try desk.disk.freeSpace("/state"))
         desk.disk.setCapacity(used + DiskSpace.reserve.bytes + 131_072)
         let failure = try await fetchFile(try fixture("gardener.gz"), on: desk)
@@ -494,7 +494,7 @@ import Testing
     }
 
     @Test func `changes that the store does not take are read from where they wait`() async throws {
-        let desk = try Desk { $0.phase = .bootstrapped }
+        let desk = try Desk { $0.activity = .serving }
         try desk.store("full-1")
         try desk.leaveChanges(upTo: 9)
         #expect(try await desk.fetch { $0.id = "back" } == "nobody has asked for revision 9")
@@ -506,7 +506,7 @@ import Testing
     }
 
     @Test func `a time that is out of reach is refused with what can be reached`() async throws {
-        let desk = try Desk { $0.phase = .bootstrapped }
+        let desk = try Desk { $0.activity = .serving }
         try desk.store("full-1")
         let refusal = try await desk.fetch {
             $0.id = "back"
@@ -538,7 +538,7 @@ import Testing
             _ change: (inout ClusterSpec.Restore) -> Void = { _ in }
         ) async throws -> String {
             let desk = try Desk {
-                $0.phase = .bootstrapped
+                $0.activity = .serving
                 $0.uid = "u0"
             }
             try desk.store("full-1", authRevision: 4)

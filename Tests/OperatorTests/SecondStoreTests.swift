@@ -206,7 +206,7 @@ import Testing
     @Test func `a new cluster does not start empty while a store is unreachable`() async throws {
         let stores = try TwoStores()
         try stores.addBackup(at: 10, to: [0])
-        stores.record.phase = .planned
+        stores.record.activity = .planned
         try stores.cluster.save(stores.record)
         try stores.setReachable(0, false)
         let failure = await restore(stores, id: "former-life")

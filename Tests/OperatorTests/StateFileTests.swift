@@ -79,7 +79,7 @@ import Testing
         let path = folder.path + "/cluster.json"
         try StateFile.save(record, at: path, on: FileDisk())
         var next = record
-        next.phase = .bootstrapped
+        next.activity = .serving
         try StateFile.save(next, at: path, on: FileDisk())
         #expect(try StateFile.load(ClusterRecord.self, at: path, on: FileDisk()) == next)
         #expect(

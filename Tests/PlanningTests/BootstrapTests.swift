@@ -20,7 +20,7 @@ import Testing
 
         let serving = Orders.cluster(Orders.record(.started))
         #expect(plan(serving).steps == [.markBootstrapped])
-        #expect(plan(serving.with { $0.phase = .bootstrapped }).steps.isEmpty)
+        #expect(plan(serving.with { $0.activity = .serving }).steps.isEmpty)
     }
 
     @Test func `rule 11: endpoints are public only after bootstrapped`() {
@@ -103,7 +103,7 @@ import Testing
             .with(1) { $0.directory = state }
         #expect(plan(seen).steps == [.markBootstrapped])
         // From then on it is like any other that has lost its data.
-        let later = seen.with { $0.phase = .bootstrapped }
+        let later = seen.with { $0.activity = .serving }
         #expect(plan(later).steps.map(\.description) == ["mark orders-1 for removal"])
         // Nobody knows what is there, or whether the others are a quorum.
         #expect(plan(seen.with(1) { $0.directory = .unknown("EIO") }).steps.isEmpty)
@@ -122,9 +122,9 @@ import Testing
         seen.memberList = nil
         #expect(plan(seen).steps == [.markBootstrapped])
         // From then on it is like any other, and nobody is seeded.
-        var later = seen.with { $0.phase = .bootstrapped }
+        var later = seen.with { $0.activity = .serving }
         later.quorumLostSince = .zero
-        #expect(plan(later).steps == [.beginRecovery])
+        #expect(plan(later).steps == [.rebuild(.beginRecovery)])
         #expect(plan(seen.lost(0, state)).steps.isEmpty)
         #expect(plan(seen.with(1) { $0.directory = .unknown("EIO") }).steps.isEmpty)
         #expect(plan(seen.with { $0.members[1].launched = false }).steps != [.markBootstrapped])

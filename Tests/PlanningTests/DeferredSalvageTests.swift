@@ -4,8 +4,8 @@ import Testing
 
 /// A restore that saves the old data from the trash (safety rules 7, 8 and 28).
 @Suite struct DeferredSalvageTests {
-    private let save = Step.saveReplacedData(restore: "back")
-    private let skip = Step.skipReplacedData(restore: "back")
+    private let save = Step.rebuild(.saveReplacedData(restore: "back"))
+    private let skip = Step.rebuild(.skipReplacedData(restore: "back"))
 
     private func wanted(_ id: String = "back") -> ClusterSpec.Restore {
         var restore = ClusterSpec.Restore()
@@ -50,7 +50,7 @@ import Testing
 
     @Test func `rule 28: the new revision skips the one reported when the restore began`() throws {
         let seen = selected(lastIndex: 9)
-        #expect(plan(seen).steps == [.buildSeed])
+        #expect(plan(seen).steps == [.rebuild(.buildSeed)])
         let recovery = try #require(seen.known.recovery)
         #expect(recovery.deferred?.members == ["orders-1", "orders-2", "orders-0"])
         let bump: Int64? = recovery.seedSnapshot(reportedRevision: 0)?.bump
@@ -64,7 +64,7 @@ import Testing
             record.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 6)
         }
         seen.spec.restore = wanted()
-        #expect(!needsWALEnds(seen) && plan(seen).steps == [.deferSalvage])
+        #expect(!needsWALEnds(seen) && plan(seen).steps == [.rebuild(.deferSalvage)])
         #expect(needsWALEnds(seen.lost(2)))
         seen.now.wall = seen.now.wall.advanced(by: .seconds(600))
         #expect(needsWALEnds(seen))
@@ -89,12 +89,12 @@ import Testing
     }
 
     @Test func `rule 28: a WAL that has grown too far since is salvaged first`() {
-        #expect(plan(selected(lastIndex: 600_000_000)).steps == [.salvage])
+        #expect(plan(selected(lastIndex: 600_000_000)).steps == [.rebuild(.salvage)])
     }
 
     @Test func `a survivor that loses its unsaved data is abandoned`() {
         let seen = selected(lastIndex: 9).with(1) { $0.directory = .gone }
-        #expect(plan(seen).steps == [.abandonSurvivor(damage: nil)])
+        #expect(plan(seen).steps == [.rebuild(.abandonSurvivor(damage: nil))])
     }
 
     @Test func `the data is saved once the cluster serves, and before its first backup`() {

@@ -66,7 +66,7 @@ import Testing
         let refused = forecast(problems: [problem]) { $0.replicas = 5 }
         #expect(refused.acts.isEmpty && refused.problems == [problem])
         var young = DryRun().record
-        young.phase = .started
+        young.activity = .bootstrapping
         #expect(
             forecast(young) { $0.replicas = 5 }.reservation?.contains("not bootstrapped yet")
                 == true

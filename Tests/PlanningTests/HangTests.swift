@@ -119,7 +119,7 @@ import Testing
         let short = alone.with(0) { $0.silentSince = alone.now.monotonic - .seconds(59) }
         #expect(plan(short).steps.isEmpty)
         // And one that hangs before the cluster has served once.
-        #expect(plan(alone.with { $0.phase = .started }).steps == [.restart(member: "orders-0")])
+        #expect(plan(alone.with { $0.activity = .bootstrapping }).steps == [.restart(member: "orders-0")])
         // It may need long to read its data, so each next time it gets longer.
         for (restarts, seconds) in [(1, 300), (2, 600), (3, 1200)] {
             for (early, steps) in [(1, []), (0, [Step.restart(member: "orders-0")])] {
@@ -145,7 +145,7 @@ import Testing
     /// `simulate --world operators --seed 71001079`: with one more there is a quorum, and then the
     /// other can be replaced.
     @Test func `rule 16: who hangs is ended though another has lost its first log`() {
-        let seen = silence(3).lost(2, .empty).with { $0.phase = .started }
+        let seen = silence(3).lost(2, .empty).with { $0.activity = .bootstrapping }
         #expect(plan(seen).steps == [.restart(member: "orders-1")])
     }
 
@@ -219,7 +219,7 @@ import Testing
             seen = seen.with(2) { $0.exits.record(exit, served: false, ranFor: .zero) }
         }
         seen.quorumLostSince = .zero
-        #expect(plan(seen).steps == [.beginRecovery])
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
         // What nothing else is to be done for waits for that start.
         seen = Orders.healthy().with(2) { $0.exits = seen.members[2].exits }
         seen = seen.with(2) { member in

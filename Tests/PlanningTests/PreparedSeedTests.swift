@@ -16,8 +16,8 @@ import Testing
         return prepared
     }()
 
-    private let build = Step.prepareSeed(prepared, like: "orders-0")
-    private let begin = Step.beginRestore(prepared)
+    private let build = Step.rebuild(.prepareSeed(prepared, like: "orders-0"))
+    private let begin = Step.rebuild(.beginRestore(prepared))
     private let noRoom = Absence("orders-3: exceeded quota", isTransient: false, cause: .noRoom)
 
     private func fetched(_ base: Observation = Orders.healthy().verified) -> Observation {
@@ -62,7 +62,7 @@ import Testing
     }
 
     @Test func `no member stops before the seed is built from this snapshot`() {
-        #expect(plan(fetched()).steps == [.reserveSeed])
+        #expect(plan(fetched()).steps == [.rebuild(.reserveSeed)])
         var seen = reserved()
         #expect(plan(seen).steps == [build])
         seen.runningStep = build
@@ -106,7 +106,7 @@ import Testing
         #expect(next?.members.map(\.name) == ["orders-3"])
         #expect(next?.nextOrdinal == 5 && next?.reservedSeed == nil)
         seen.spec.restore = nil
-        #expect(plan(seen).steps == [.releaseSeed])
+        #expect(plan(seen).steps == [.rebuild(.releaseSeed)])
         seen.runningStep = build
         #expect(plan(seen).steps.isEmpty)
     }
@@ -151,18 +151,18 @@ import Testing
 
     @Test func `a restore takes the old members' room, or gives the cluster back`() {
         let all = ["orders-0", "orders-1", "orders-2"]
-        #expect(plan(building()).steps == [.makeRoom(members: all)])
+        #expect(plan(building()).steps == [.rebuild(.makeRoom(members: all))])
         var seen = building().with { $0.recovery?.room = .init(members: all, at: Orders.now.wall) }
         #expect(plan(later(89, seen)).steps.isEmpty)
-        #expect(plan(later(90, seen)).steps == [.cancelRecovery])
+        #expect(plan(later(90, seen)).steps == [.rebuild(.cancelRecovery)])
         seen.seedAbsence = nil
-        #expect(plan(later(90, seen)).steps == [.buildSeed])
+        #expect(plan(later(90, seen)).steps == [.rebuild(.buildSeed)])
     }
 
     @Test func `a recovery keeps its survivor's Pod, and never gives up`() {
         let others = ["orders-0", "orders-2"]
         var seen = building(isRestore: false)
-        #expect(plan(seen).steps == [.makeRoom(members: others)])
+        #expect(plan(seen).steps == [.rebuild(.makeRoom(members: others))])
         seen = seen.unreachable(0, for: .zero).unreachable(2, for: .zero)
             .with { $0.recovery?.room = .init(members: others, at: Orders.now.wall) }
         #expect(plan(later(600, seen)).steps.isEmpty)

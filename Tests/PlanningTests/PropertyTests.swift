@@ -125,7 +125,7 @@ import Testing
             Issue.record("\(step) without an adoption")
         case .adopt, .rebuildRecord:
             Issue.record("\(step) over a record")
-        case .beginRecovery:
+        case .rebuild(.beginRecovery):
             let voters = record.voters
             let kept = voters.filter { member in
                 seen.members.first { $0.name == member.name }?.hasLostData != true
@@ -133,12 +133,12 @@ import Testing
             hold(!kept.isEmpty && kept.count * 2 <= voters.count)
             hold(!VoterSet(seen).hasQuorum)
             hold(seen.members.allSatisfy { $0.isRunning || !$0.directory.isUnreadable })
-        case .chooseSurvivor, .salvage, .abandonSurvivor, .buildSeed, .cancelRecovery:
+        case .rebuild(.chooseSurvivor), .rebuild(.salvage), .rebuild(.abandonSurvivor), .rebuild(.buildSeed), .rebuild(.cancelRecovery):
             hold(record.recovery?.phase != .retiring)
             let isHopeless = ClusterView(record, seen).presumedVoters.allSatisfy { voter in
                 seen.member(voter.name)?.hasLostData == true
             }
-            let isOver = step == .cancelRecovery
+            let isOver = step == .rebuild(.cancelRecovery)
             let isUnwanted = record.desired == .down || seen.spec.replicas == 0
             // What somebody writes into an old member meanwhile would be in no copy.
             let isUsed = seen.members.contains { $0.process != .none }
@@ -146,8 +146,8 @@ import Testing
                 ClusterView(record, seen).hasLostQuorum != isOver
                     || isOver && (isHopeless || isUnwanted || isUsed)
             )
-            if case .chooseSurvivor = step { hold(seen.members.allSatisfy { $0.process == .none }) }
-        case .retireOld:
+            if case .rebuild(.chooseSurvivor) = step { hold(seen.members.allSatisfy { $0.process == .none }) }
+        case .rebuild(.retireOld):
             hold(record.recovery?.phase == .retiring)
         case .restart(let name) where seen.memberList == nil && !hasBegun(name, seen):
             // It serves nobody: the way to it is open. And nobody else is away for that.

@@ -18,7 +18,7 @@ import Testing
         seen.quorumLostSince = seen.now.monotonic - .seconds(119)
         #expect(plan(seen).waitingFor == "the lost data to reappear (1s until recovery begins)")
         seen.quorumLostSince = seen.now.monotonic - .seconds(120)
-        #expect(plan(seen).steps == [.beginRecovery])
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
         #expect(plan(seen.with(2) { $0.directory = .unknown("EIO") }).steps.isEmpty)
         let unknown = Orders.voters(5).lost(0).lost(1).lost(2).ended(3)
             .with(3) { $0.directory = .unknown("not mounted") }
@@ -37,7 +37,7 @@ import Testing
         }
         // The consent is to the loss of one cluster, not of the one that follows it.
         #expect(plan(consenting(to: "f00")).steps.isEmpty)
-        #expect(plan(consenting(to: seen.known.clusterID)).steps == [.beginRecovery])
+        #expect(plan(consenting(to: seen.known.clusterID)).steps == [.rebuild(.beginRecovery)])
     }
 
     @Test func `rule 5: who has lost its data and may vote counts, where those that vote wait`() {
@@ -51,13 +51,13 @@ import Testing
             return seen
         }
         // One that votes alone would lead: another has got a vote, and the record is behind.
-        #expect(plan(waiting(for: .seconds(600))).steps == [.beginRecovery])
+        #expect(plan(waiting(for: .seconds(600))).steps == [.rebuild(.beginRecovery)])
         #expect(plan(waiting(for: .seconds(5))).steps.isEmpty)
         let stopped = waiting(for: .seconds(600)).ended(0)
         #expect(plan(stopped).steps == [.start(member: "orders-0", as: .existing)])
         let back = waiting(for: .seconds(600)).with(1) { $0.directory = .intact }
         #expect(plan(back).steps == [.start(member: "orders-1", as: .existing)])
-        #expect(plan(two.lost(1, .damaged("crc mismatch"))).steps.contains(.beginRecovery) == false)
+        #expect(plan(two.lost(1, .damaged("crc mismatch"))).steps.contains(.rebuild(.beginRecovery)) == false)
     }
 
     /// `simulate --world operators --seed 8649`
@@ -73,7 +73,7 @@ import Testing
             seen = seen.hanging(index, for: .seconds(400))
                 .with(index) { $0.probe = Probe(.noLeader) }
         }
-        #expect(plan(seen).steps == [.beginRecovery])
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
     }
 
     @Test func `rule 5: who was removed counts where those who stay do not know that for sure`() {
@@ -90,7 +90,7 @@ import Testing
             seen = seen.hanging(index, for: .seconds(400))
                 .with(index) { $0.probe = Probe(.noLeader) }
         }
-        #expect(plan(seen).steps == [.beginRecovery])
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
         // Once they are stopped nobody could tell any more, so it is kept.
         let stopped = seen.ended(0).ended(3)
         #expect(!ClusterView(stopped.known, stopped).hasLostQuorum)
@@ -106,9 +106,9 @@ import Testing
                 record.recovery = Recovery(why: "it is lost", at: Orders.now.wall)
                 record.recovery?.phase = phase
             }
-            #expect(plan(lost).steps.first != .cancelRecovery)
+            #expect(plan(lost).steps.first != .rebuild(.cancelRecovery))
             let used = lost.with(2) { $0.process = .foreign("process 9 of somebody else") }
-            #expect(plan(used).steps == [.cancelRecovery])
+            #expect(plan(used).steps == [.rebuild(.cancelRecovery)])
         }
     }
 
@@ -119,7 +119,7 @@ import Testing
                 record.recovery?.phase = phase
             }
             // From then on the new cluster is there, and stopped once it is complete.
-            let step = phase == .retiring ? Step.retireOld : .cancelRecovery
+            let step = phase == .retiring ? Step.rebuild(.retireOld) : .rebuild(.cancelRecovery)
             #expect(plan(lost.with { $0.want(.down) }).steps == [step])
             var hibernated = lost
             hibernated.spec.replicas = 0
@@ -157,11 +157,11 @@ import Testing
         )
         #expect(unsure(.aside).steps == [.putBack(member: "orders-3", from: ".orders-3")])
         let back = seen.with(2) { $0.directory = .intact }
-        #expect(plan(back).steps == [.cancelRecovery])
+        #expect(plan(back).steps == [.rebuild(.cancelRecovery)])
         let survivor = seen.members.first { $0.directory == .intact }?.name ?? ""
         for (phase, step) in [
-            (Recovery.Phase.salvaging, Step.salvage), (.building, .buildSeed),
-            (.retiring, .retireOld),
+            (Recovery.Phase.salvaging, Step.rebuild(.salvage)), (.building, .rebuild(.buildSeed)),
+            (.retiring, .rebuild(.retireOld)),
         ] {
             let advanced = seen.with { record in
                 record.chooseSurvivor(
@@ -174,7 +174,7 @@ import Testing
             #expect(plan(advanced).steps == [step])
             // Until the new cluster takes the place of the old it is not too late to go back.
             let steps = plan(back.with { $0.recovery?.phase = phase }).steps
-            #expect(steps == [phase == .retiring ? step : .cancelRecovery])
+            #expect(steps == [phase == .retiring ? step : .rebuild(.cancelRecovery)])
         }
     }
 
@@ -241,14 +241,14 @@ import Testing
         let seen = Orders.healthy().lost(1).lost(2).lost(0, .damaged("torn")).with { record in
             record.recovery = Recovery(why: "lost", at: Orders.now.wall)
         }
-        #expect(plan(seen).steps == [.cancelRecovery])
+        #expect(plan(seen).steps == [.rebuild(.cancelRecovery)])
         #expect(plan(seen.with { $0.recovery = nil }).blockedBy == .everythingLost)
     }
 
     @Test func `a damaged survivor is not followed by a learner that nobody has asked about`() {
         var seen = Orders.voters(3, learner: true).lost(0).lost(1).lost(2, .damaged("torn"))
             .ended(3).with { $0.recovery = Recovery(why: "lost", at: Orders.now.wall) }
-        #expect(plan(seen).steps == [.cancelRecovery])
+        #expect(plan(seen).steps == [.rebuild(.cancelRecovery)])
         let id = seen.known.clusterID
         seen = seen.with {
             $0.accepted.metadata.annotations["etcd-operator.dev/recover-cluster"] = id
@@ -286,12 +286,12 @@ import Testing
                 member.probe.appliedIndex = appliedIndex
             }
         }
-        #expect(plan(saying(isLearner: false)).steps == [.beginRecovery])
+        #expect(plan(saying(isLearner: false)).steps == [.rebuild(.beginRecovery)])
         let leaving = saying(isLearner: false).with { record in
             let departure = Departure(.scaledDown, "", at: Orders.now.wall)
             record.update("orders-1") { $0.departure = departure }
         }
-        #expect(plan(leaving).steps == [.beginRecovery])
+        #expect(plan(leaving).steps == [.rebuild(.beginRecovery)])
         for unsure in [saying(isLearner: true), saying(isLearner: false, appliedIndex: 0)] {
             #expect(plan(unsure).reason.contains("has a copy that may be incomplete"))
         }
@@ -308,7 +308,7 @@ import Testing
         seen = seen.with {
             $0.accepted.metadata.annotations["etcd-operator.dev/recover-cluster"] = id
         }
-        #expect(plan(seen).steps == [.beginRecovery])
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
     }
 
     @Test func `rule 3: no cluster is built anew of which a quorum serves`() {
@@ -317,7 +317,7 @@ import Testing
         seen.memberList?.entries.removeLast()
         seen.quorumLostSince = .zero
         let steps = plan(seen).steps
-        #expect(steps.allSatisfy { $0 != .beginRecovery }, "\(steps)")
+        #expect(steps.allSatisfy { $0 != .rebuild(.beginRecovery) }, "\(steps)")
         #expect(!plan(seen).notes.contains { $0.reason == .quorumLost })
     }
 
@@ -335,10 +335,10 @@ import Testing
         }
         seen.memberList = nil
         seen.quorumLostSince = .zero
-        #expect(plan(seen).steps == [.beginRecovery])
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
         // Before it was off the list it did count.
         seen = seen.with { $0.update("orders-2") { $0.departure?.unlistedAt = nil } }
-        #expect(plan(seen).steps != [.beginRecovery])
+        #expect(plan(seen).steps != [.rebuild(.beginRecovery)])
     }
 
     @Test func `rule 4: what was saved after the survivor's last revision is waited for`() {
@@ -355,7 +355,7 @@ import Testing
             change(&seen)
             return seen
         }
-        #expect(plan(seen(logUntil: 7) { _ in }).steps == [.buildSeed])
+        #expect(plan(seen(logUntil: 7) { _ in }).steps == [.rebuild(.buildSeed)])
         let behind = seen(logUntil: 9) { _ in }
         #expect(plan(behind).steps.isEmpty && plan(behind).waitingFor != nil)
         let wanted = behind.view.restoreToFetch
@@ -369,16 +369,16 @@ import Testing
         }
         let steps = fetched { $0.revision = 9 }.steps
         #expect(steps.count == 1 && steps.first?.kind == "BeginRestore")
-        #expect(fetched { $0.revision = 7 }.steps == [.buildSeed])
+        #expect(fetched { $0.revision = 7 }.steps == [.rebuild(.buildSeed)])
         func failed(_ times: Int) -> Plan {
             fetched {
                 ($0.failure, $0.failures) = ("the store is away", times)
             }
         }
         #expect(failed(4).steps.isEmpty)
-        #expect(failed(5).steps == [.buildSeed])
+        #expect(failed(5).steps == [.rebuild(.buildSeed)])
         let late = seen(logUntil: 9) { $0.now.wall = $0.now.wall.advanced(by: .seconds(1800)) }
-        #expect(plan(late).steps == [.buildSeed])
+        #expect(plan(late).steps == [.rebuild(.buildSeed)])
         // Its members took long to stop.
         let salvaged = late.with { $0.recovery?.salvaged?.at = late.now.wall }
         #expect(plan(salvaged).steps.isEmpty)
@@ -400,24 +400,24 @@ import Testing
                 )
             }
         }
-        #expect(plan(deposed(3)).steps == [.buildSeed])
+        #expect(plan(deposed(3)).steps == [.rebuild(.buildSeed)])
         #expect(deposed(4).view.restoreToFetch?.id == "data-loss-1")
-        #expect(plan(deposed(4, fetched: 5)).steps != [.buildSeed])
+        #expect(plan(deposed(4, fetched: 5)).steps != [.rebuild(.buildSeed)])
         // A part of the log was damaged: the survivor may have more of what was acknowledged.
-        #expect(plan(deposed(4, fetched: 4)).steps == [.buildSeed])
+        #expect(plan(deposed(4, fetched: 4)).steps == [.rebuild(.buildSeed)])
 
         // A part of the log that waits on this machine counts; another history does not, and users
         // and roles that only the survivor has are not given up (rule 25).
         let waiting = seen(logUntil: 7) { $0.backups?.log?.saved = 9 }
         #expect(plan(waiting).steps.isEmpty)
         let astray = seen(logUntil: 9) { $0.backups?.log?.isAstray = true }
-        #expect(plan(astray).steps == [.buildSeed])
+        #expect(plan(astray).steps == [.rebuild(.buildSeed)])
         let changed = seen(logUntil: 9) { seen in
             seen.backups?.last = BackupTests.last(ago: 60)
             seen.backups?.log?.need = 7
             seen.backups?.log?.needsFull = "users or roles have changed"
         }
-        #expect(plan(changed).steps == [.buildSeed])
+        #expect(plan(changed).steps == [.rebuild(.buildSeed)])
     }
 
     @Test func `rule 5: a majority that has its data after all is worth more than the store`() {
@@ -429,7 +429,7 @@ import Testing
             recovery.restore = PreparedRestore(wanted, tried: Orders.now.wall)
             record.recovery = recovery
         }
-        #expect(plan(seen).steps == [.buildSeed])
-        #expect(plan(seen.with(2) { $0.directory = .intact }).steps == [.cancelRecovery])
+        #expect(plan(seen).steps == [.rebuild(.buildSeed)])
+        #expect(plan(seen.with(2) { $0.directory = .intact }).steps == [.rebuild(.cancelRecovery)])
     }
 }

@@ -45,9 +45,9 @@ import Testing
 
     @Test func `the survivor has the highest term, and then the highest index`() {
         let byTerm = recovering().withWALs([0: (2, 9), 1: (3, 4)])
-        #expect(plan(byTerm).steps == [.chooseSurvivor(member: "orders-1")])
+        #expect(plan(byTerm).steps == [.rebuild(.chooseSurvivor(member: "orders-1"))])
         let byIndex = recovering().withWALs([0: (3, 5), 1: (3, 4)])
-        #expect(plan(byIndex).steps == [.chooseSurvivor(member: "orders-0")])
+        #expect(plan(byIndex).steps == [.rebuild(.chooseSurvivor(member: "orders-0"))])
     }
 
     @Test(arguments: [
@@ -58,12 +58,12 @@ import Testing
         let seen = recovering().withWALs([0: (2, 1), 1: (3, 4)]).with { record in
             record.update("orders-1") { $0.departure = Departure(cause, "", at: Orders.now.wall) }
         }
-        #expect(plan(seen).steps == [.chooseSurvivor(member: chosen)])
+        #expect(plan(seen).steps == [.rebuild(.chooseSurvivor(member: chosen))])
     }
 
     @Test func `another survivor is selected when the chosen one is damaged`() {
         let seen = salvaging(failures: 0).with(0) { $0.directory = .damaged("crc") }
-        #expect(plan(seen).steps == [.abandonSurvivor(damage: nil)])
+        #expect(plan(seen).steps == [.rebuild(.abandonSurvivor(damage: nil))])
     }
 
     @Test func `a snapshot is lost with the survivor's volume only on Kubernetes`() {
@@ -72,7 +72,7 @@ import Testing
             record.recovery?.phase = .building
             record.recovery?.salvaged = salvaged
         }
-        #expect(plan(local).steps == [.buildSeed])
+        #expect(plan(local).steps == [.rebuild(.buildSeed)])
         let inPods = local.with { record in
             let slot = ClusterRecord.Slot(member: "orders-0", domain: "d.svc")
             let id = record.members[0].id
@@ -83,20 +83,20 @@ import Testing
                 id: id
             )
         }
-        #expect(plan(inPods).steps == [.abandonSurvivor(damage: nil)])
+        #expect(plan(inPods).steps == [.rebuild(.abandonSurvivor(damage: nil))])
     }
 
     @Test func `a survivor is abandoned after 60 failures, and only for another source`() {
-        let abandon = [Step.abandonSurvivor(damage: "cannot snapshot its data: killed")]
-        #expect(plan(salvaging(failures: 59)).steps == [.salvage])
+        let abandon = [Step.rebuild(.abandonSurvivor(damage: "cannot snapshot its data: killed"))]
+        #expect(plan(salvaging(failures: 59)).steps == [.rebuild(.salvage)])
         #expect(plan(salvaging(failures: 60)).steps == abandon)
         var alone = salvaging(failures: 60).lost(1)
-        #expect(plan(alone).steps == [.salvage])
+        #expect(plan(alone).steps == [.rebuild(.salvage)])
         alone.spec.restore = restore(id: "r1")
         #expect(plan(alone).steps == abandon)
     }
 
-    @Test(arguments: [(4, Step.salvage), (5, .skipSalvage)])
+    @Test(arguments: [(4, Step.rebuild(.salvage)), (5, .rebuild(.skipSalvage))])
     func `a restore goes without a safety backup after five failures`(failures: Int, step: Step) {
         let wanted = restore(id: "r1")
         var seen = salvaging(failures: failures).with { record in
@@ -107,8 +107,8 @@ import Testing
     }
 
     @Test(arguments: [
-        (4, true, 0, Step.buildSeed), (5, true, 0, .dropRestore), (9, false, 1799, .buildSeed),
-        (5, false, 1800, .dropRestore),
+        (4, true, 0, Step.rebuild(.buildSeed)), (5, true, 0, .rebuild(.dropRestore)), (9, false, 1799, .rebuild(.buildSeed)),
+        (5, false, 1800, .rebuild(.dropRestore)),
     ])
     func `a newer backup that cannot be restored gives way to the survivor`(
         failures: Int,

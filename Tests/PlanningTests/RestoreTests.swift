@@ -84,7 +84,7 @@ import Testing
         let ready = Self.prepared(wanted)
         seen.prepared = ready
         #expect(seen.view.restoreToFetch == nil)
-        #expect(plan(seen).steps == [.beginRestore(ready)])
+        #expect(plan(seen).steps == [.rebuild(.beginRestore(ready))])
         // Whoever is paused, or told to stop, is left alone.
         seen.spec.paused = true
         #expect(plan(seen).steps.isEmpty && seen.view.restoreToFetch == nil)
@@ -189,7 +189,7 @@ import Testing
         // Another id takes it back, until the new cluster has taken the place of the old.
         edited.spec.restore?.id = "other"
         let steps = plan(edited).steps
-        #expect(steps == (phase == .retiring ? [.retireOld] : [.cancelRecovery]))
+        #expect(steps == (phase == .retiring ? [.rebuild(.retireOld)] : [.rebuild(.cancelRecovery)]))
     }
 
     @Test func `rule 7: nothing is saved, and nobody seeded, before all are proven stopped`() {
@@ -211,9 +211,9 @@ import Testing
         seen.spec.restore = wanted
         // Clients need not wait for a backup that may never come.
         #expect(seen.view.restoreToFetch == wanted)
-        #expect(plan(seen).steps == [.beginRecovery])
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
         seen.prepared = Self.prepared(wanted)
-        #expect(plan(seen).steps == [.beginRestore(Self.prepared(wanted))])
+        #expect(plan(seen).steps == [.rebuild(.beginRestore(Self.prepared(wanted)))])
     }
 
     @Test func `rule 17: a cluster that is deleted during a restore is stopped and put away`() {
@@ -262,7 +262,7 @@ import Testing
         #expect(plan(asked).steps.isEmpty && plan(asked).reason == "the store is away")
         let past = Self.prepared(question)
         asked.prepared = past
-        #expect(plan(asked).steps == [.beginRestore(past)])
+        #expect(plan(asked).steps == [.rebuild(.beginRestore(past))])
         asked.prepared?.snapshot = ""
         #expect(plan(asked).steps.first == .begin && asked.view.restoreToFetch == nil)
     }
@@ -360,7 +360,7 @@ import Testing
         #expect(Self.later(9, seen).view.restoreToFetch == nil)
         #expect(Self.later(10, seen).view.restoreToFetch == rescue)
         seen.prepared = Self.prepared(rescue)
-        #expect(plan(seen).steps == [.beginRestore(Self.prepared(rescue))])
+        #expect(plan(seen).steps == [.rebuild(.beginRestore(Self.prepared(rescue)))])
         // Where nothing can be had somebody may mend the one or the other.
         seen.prepared = Self.prepared(rescue, failures: 1)
         #expect(seen.view.restoreToFetch == wanted)

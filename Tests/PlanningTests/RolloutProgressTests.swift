@@ -44,7 +44,7 @@ import Testing
         var prepared = PreparedRestore(wanted, tried: Orders.now.wall)
         prepared.snapshot = "restore/snapshot-1.db"
         seen.prepared = prepared
-        #expect(plan(seen).steps == [.beginRestore(prepared)])
+        #expect(plan(seen).steps == [.rebuild(.beginRestore(prepared))])
         #expect(observed(seen).condition(.ready)?.status == .false)
         #expect(progress(seen) == .waiting(plan(seen).reason))
     }

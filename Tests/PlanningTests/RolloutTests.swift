@@ -227,7 +227,7 @@ import Testing
         var cluster = DryRun()
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.seen = cluster.seen.with { record in
-            record.phase = .started
+            record.activity = .bootstrapping
             record.applied.spec.settings.extraArgs = [.init(name: "nonsense", value: "1")]
             record.accepted = record.applied
             for member in record.members {

@@ -12,7 +12,7 @@ import Testing
         #expect(plan(seen.ended(0)).steps == [.start(member: "orders-0", as: .existing)])
         var lost = seen.lost(0).lost(2)
         lost.quorumLostSince = .zero
-        #expect(plan(lost).steps == [.beginRecovery])
+        #expect(plan(lost).steps == [.rebuild(.beginRecovery)])
     }
 
     @Test func `rule 13: nothing is decided on a record that cannot be used`() {

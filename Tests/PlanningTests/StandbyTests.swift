@@ -26,7 +26,7 @@ import Testing
     private func following(fetchedAgo seconds: Int64 = 2) -> Observation {
         var record = Orders.record(.planned, launched: false)
         record.members.removeLast(2)
-        record.isStandby = true
+        record.activity = .rebuilding(.standby)
         var seen = Orders.cluster(record, directory: .empty, running: false)
         seen.spec = declared().spec
         var staged = StagedData(at: Self.ago(100))
@@ -68,11 +68,11 @@ import Testing
         var seen = following()
         seen.prepared?.standby?.point = Self.point
         seen.prepared?.standby?.point?.revision = 9
-        #expect(plan(seen).steps == [.stageStandby(seen.prepared)])
+        #expect(plan(seen).steps == [.rebuild(.stageStandby(seen.prepared))])
         seen.staged?.at = Self.ago(1)
         #expect(plan(seen).steps.isEmpty)
         seen.staged = nil
-        #expect(plan(seen).steps == [.stageStandby(nil)])
+        #expect(plan(seen).steps == [.rebuild(.stageStandby(nil))])
     }
 
     @Test func `a promotion waits for a fetch that was ordered after it`() {
@@ -81,7 +81,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty && !plan(seen).jobs.isEmpty)
         #expect(report(seen).condition(.ready)?.reason == "StandbyPromoting")
         seen.promotionAsked = Self.ago(3)
-        #expect(plan(seen).steps == [.promoteStandby(caveat: nil)])
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: nil))])
     }
 
     @Test func `a promotion gives up on a lost store, but never starts without data`() {
@@ -92,7 +92,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
         seen.promotionAsked = Self.ago(30)
         let caveat = "later changes may be missing: no route"
-        #expect(plan(seen).steps == [.promoteStandby(caveat: caveat)])
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: caveat))])
         seen.staged?.point = nil
         #expect(plan(seen).steps.isEmpty)
     }
@@ -104,7 +104,7 @@ import Testing
         seen = seen.with { record in
             record.beginPromotion(from: Self.point, asked: Self.now, caveat: nil, at: Self.now)
         }
-        #expect(plan(seen).steps == [.promoteStandby(caveat: nil)])
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: nil))])
     }
 
     @Test func `removing the field does not start an empty cluster`() {

@@ -29,7 +29,7 @@ import Testing
         let seen = cluster(of: 2, and: started).lost(1)
         // Who serves has a quorum, though the third is out of our reach.
         #expect(!ClusterView(seen.known, seen).hasLostQuorum)
-        #expect(!plan(seen).steps.contains(.beginRecovery))
+        #expect(!plan(seen).steps.contains(.rebuild(.beginRecovery)))
         var reached = seen
         reached.unmanagedProbes = ["f8": Probe(.serving)]
         #expect(plan(reached).steps.first?.description.contains("orders-1") == true)
@@ -70,15 +70,15 @@ import Testing
         #expect(seen.observedUnmanagedVoters(seen.known) == [])
         let note = plan(seen).notes.first { $0.reason == .unknownMember }
         #expect(note?.message.contains("start it at") == true)
-        #expect(!plan(seen).steps.contains(.beginRecovery))
+        #expect(!plan(seen).steps.contains(.rebuild(.beginRecovery)))
         seen.unmanagedSince = ["f9": seen.now.monotonic - .seconds(300)]
         #expect(seen.observedUnmanagedVoters(seen.known) == [absent])
-        #expect(plan(seen.with { $0.unmanagedVoters = [absent] }).steps == [.beginRecovery])
+        #expect(plan(seen.with { $0.unmanagedVoters = [absent] }).steps == [.rebuild(.beginRecovery)])
         // Of three one more has to fail before that.
         let three = cluster(of: 3, and: absent)
         #expect(!ClusterView(three.known, three.ended(0)).hasLostQuorum)
         let two = leaderless(three.lost(1))
-        #expect(plan(two).steps == [.beginRecovery])
+        #expect(plan(two).steps == [.rebuild(.beginRecovery)])
     }
 
     @Test func `rule 5: recovery without an unmanaged voter that may be ahead needs approval`() {
@@ -88,7 +88,7 @@ import Testing
             let name = "etcd-operator.dev/recover-cluster"
             record.accepted.metadata.annotations[name] = record.clusterID
         }
-        #expect(plan(agreed).steps == [.beginRecovery])
+        #expect(plan(agreed).steps == [.rebuild(.beginRecovery)])
     }
 
     @Test func `a user decides when an election needs an unmanaged voter`() {
@@ -98,7 +98,7 @@ import Testing
             let name = "etcd-operator.dev/recover-cluster"
             record.accepted.metadata.annotations[name] = record.clusterID
         }
-        #expect(plan(agreed).steps == [.beginRecovery])
+        #expect(plan(agreed).steps == [.rebuild(.beginRecovery)])
         // It answers, so the others will find a leader.
         var reached = seen
         reached.unmanagedProbes = ["f8": Probe(.serving)]

@@ -41,7 +41,7 @@ import Testing
             return plan(seen)
         }
         #expect(next(.unconfirmed).steps.isEmpty)
-        #expect(next(nil).steps == [.cancelRecovery])
+        #expect(next(nil).steps == [.rebuild(.cancelRecovery)])
         #expect(next(nil).reason == "the data of orders-2 is not known to be lost")
     }
 

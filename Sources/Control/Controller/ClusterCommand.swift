@@ -25,7 +25,7 @@ extension ClusterRecord {
                 remedy: "set spec.paused to false first"
             )
         }
-        if isAdopting, command != .up {
+        if !permits(.shutdown), command != .up {
             throw OperatorError(
                 .refused,
                 "\(cluster) is being adopted, and its unmanaged members would lose quorum",

@@ -212,8 +212,7 @@ package actor ClusterWorker {
         seen.backupRequests = spec.backupRequests.map(\.metadata.name)
         seen.users = spec.users
         seen.runningStep = backgroundStep?.step
-        seen.seedBuild = executor.preparedSeed.build
-        executor.standby.fill(&seen)
+        
         // First, because the probes need the operator's certificate.
         if case .read(let known) = record {
             seen.certificates = await executor.certificates?.reconcile(known, at: now.wall)
@@ -224,6 +223,7 @@ package actor ClusterWorker {
             lastStatus: statusWriter.last,
             mayReuseProbes: mayReuseProbes
         )
+        await executor.observeRebuild(&report.seen)
         // The restart of an exited member must not wait for members that are electing a leader.
         report.seen.auth = report.reusedProbes ? lastAuth : await observeAuth(report.seen)
         lastAuth = report.seen.auth

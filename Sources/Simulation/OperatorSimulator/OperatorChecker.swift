@@ -151,8 +151,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if let next = seen.rebuilt?.nextOrdinal, next < ordinals.next {
             ordinals = (next, ordinals.forgotten + ordinals.next - next)
         }
-        if plan.steps.contains(.beginRecovery) { checkConsent() }
-        if plan.steps.contains(.buildSeed) { switchesToPreparedSeed() }
+        if plan.steps.contains(.rebuild(.beginRecovery)) { checkConsent() }
+        if plan.steps.contains(.rebuild(.buildSeed)) { switchesToPreparedSeed() }
         let defragments = plan.steps.contains { if case .defragment = $0 { true } else { false } }
         if defragments { saidBefore = world.run?.said ?? [] }
         guard plan.steps.contains(.setDesiredState(.deleted)) else { return }

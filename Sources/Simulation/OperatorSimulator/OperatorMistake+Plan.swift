@@ -19,16 +19,16 @@ extension OperatorMistake {
             guard case .read(let record) = seen.record, record.phase == .bootstrapped,
                 record.desired == .up, seen.members.contains(where: \.hasLostData)
             else { break }
-            guard let recovery = record.recovery else { return act([.beginRecovery]) }
+            guard let recovery = record.recovery else { return act([.rebuild(.beginRecovery)]) }
             let running = seen.members.filter(\.isRunning).map(\.name)
             switch recovery.phase {
             case .stopping:
                 let survivor = seen.members.first { $0.walEnd != nil }?.name
                 return act([
-                    running.isEmpty ? .chooseSurvivor(member: survivor) : .stop(members: running)
+                    running.isEmpty ? .rebuild(.chooseSurvivor(member: survivor)) : .stop(members: running)
                 ])
-            case .salvaging: return act([.salvage])
-            case .building: return act([.buildSeed])
+            case .salvaging: return act([.rebuild(.salvage)])
+            case .building: return act([.rebuild(.buildSeed)])
             case .retiring: break
             }
         case .restartsTwo:
@@ -127,7 +127,7 @@ extension OperatorMistake {
             var again = PreparedRestore(wanted, tried: seen.now.wall)
             again.snapshot = "backup/safety/\(last.id).db"
             again.hasHash = false
-            return act([.beginRestore(again)])
+            return act([.rebuild(.beginRestore(again))])
         case .addsTwice:
             guard case .read(let record) = seen.record, let list = seen.memberList,
                 let stray = list.entries.first(where: { $0.isLearner && $0.name.isEmpty }),

@@ -143,7 +143,8 @@ extension ClusterWorker {
         case .restart(let member): observer[member].recordRestart()
         // The new configuration gets its own time before the member is replaced.
         case .reconfigure(let member, _): observer[member].resetTimers(at: clocks.monotonicNow())
-        case .retireOld, .promoteStandby: unstartedSeed = knownRecord?.members.first?.name
+        case .rebuild(.retireOld), .rebuild(.promoteStandby):
+ unstartedSeed = knownRecord?.members.first?.name
         default: break
         }
         if step.isMutation { await reporter.journal(step, reason, change, result: "done") }
@@ -243,19 +244,15 @@ extension Step {
     /// Reads or rewrites a whole database, during which a member may not respond.
     fileprivate var runsInBackground: Bool {
         switch self {
-        case .defragment, .compact, .compareHashes, .saveReplacedData, .prepareSeed, .stageStandby:
-            true
+        case .defragment, .compact, .compareHashes: true
+        case .rebuild(let step): step.runsInBackground
         default: false
         }
     }
 
     /// Blocks the reconcile for a time that grows with the database.
     fileprivate var scalesWithData: Bool {
-        switch self {
-        case .salvage, .makeRoom, .buildSeed, .retireOld, .promoteStandby: true
-        case .compareHashes, .compact, .defragment: true
-        default: false
-        }
+        if case .rebuild(let step) = self { step.scalesWithData } else { false }
     }
 
     fileprivate var changesAuth: Bool {
@@ -263,7 +260,6 @@ extension Step {
     }
 
     fileprivate var isMutation: Bool {
-        guard case .stageStandby(let fetched) = self else { return self != .compareHashes }
-        return fetched?.standby?.isSnapshot == true
+        if case .rebuild(let step) = self { step.isJournaled } else { self != .compareHashes }
     }
 }

@@ -47,7 +47,7 @@ extension Executor {
             record.sourceFolder = planned.sourceFolder
         }
         record.predecessors = predecessors
-        if cluster.spec.standby != nil { record.isStandby = true }
+        if cluster.spec.standby != nil { record.activity = .rebuilding(.standby) }
         complete(&record)
         do throws(OperatorError) {
             try await volumes.initialize(uid: uid)
@@ -69,8 +69,7 @@ extension Executor {
         with restore: Recovery? = nil
     ) async throws(OperatorError) {
         var started = try await configured(record, seen)
-        started.phase = .started
-        started.recovery = restore
+        started.activity = restore.map { .rebuilding(.cloning($0)) } ?? .bootstrapping
         if restore != nil { started.buildWithoutSurvivor(nonce: newUID()) }
         for member in started.members { try await volumes.stamp(member.name, in: started) }
         try await records.save(started)

@@ -101,8 +101,7 @@ final class ClusterObserver {
             let observed = await observeMember(member, in: record)
             seen.members.append(observed)
         }
-        // A recovery or restore runs processes on data that belongs to no recorded member.
-        if record.recovery == nil, record.reservedSeed == nil {
+        if !record.isRebuilding {
             seen.strays = await runtime.strays(besides: record.members.map(\.name))
         }
         if needsWALEnds(seen) { await readWALEnds(&seen) }
@@ -121,7 +120,7 @@ final class ClusterObserver {
         }
         history.fill(&seen)
         seen.fleet = fleet.observe(seen, record)
-        if restoreWithSnapshot(seen) != nil || record.isStandby == true {
+        if restoreWithSnapshot(seen) != nil || record.isStandby {
             seen.fetching = await backups?.fetchProgress()
         }
         return Report(seen: seen, exits: exits, reusedProbes: reuses)

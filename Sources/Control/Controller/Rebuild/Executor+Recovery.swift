@@ -87,7 +87,7 @@ extension Executor {
             }
             try await changeMembers(&record) { record in
                 record.buildWithoutSurvivor(nonce: newUID())
-                preparedSeed.offer(to: &record)
+                record.takeIdentity(of: seen.seedBuild)
             }
             return .changed(from: "no member has any data", to: "no safety backup is needed")
         }
@@ -97,7 +97,7 @@ extension Executor {
         try await changeMembers(&record) { record in
             record.chooseSurvivor(name, walEnd: end, nonce: newUID())
             record.deferSalvageIfPossible(seen)
-            preparedSeed.offer(to: &record)
+            record.takeIdentity(of: seen.seedBuild)
         }
         let cause = record.member(name)?.departure?.cause
         let isSuspect = cause == .dataDiffers || cause == .removed
@@ -115,7 +115,7 @@ extension Executor {
         if let change = try await confirmAtRest(record, seen) { return change }
         try await changeMembers(&record) { record in
             record.deferSalvage(nonce: newUID())
-            preparedSeed.offer(to: &record)
+            record.takeIdentity(of: seen.seedBuild)
         }
         return .done
     }

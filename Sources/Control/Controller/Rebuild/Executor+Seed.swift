@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Synchronization
 
 /// The steps that build the first member of a new cluster.
 extension Executor {
@@ -14,71 +15,48 @@ extension Executor {
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
         guard let name = record.reservedSeedName else { return .unchanged }
-        let last = preparedSeed.build
+        let last = memory.seed.withLock { $0?.build }
         do throws(OperatorError) {
-            let contents = try await buildAhead(from: restore, like: model, record, seen)
-            let build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
-            preparedSeed.record(build, contents: contents)
-            return .changed(from: restore.source, to: "\(name), at revision \(contents.revision)")
+            let token = record.successorToken(nonce: newUID())
+            guard let seed = record.successor(like: model, token: token)?.members.first else {
+                throw OperatorError(.state, "\(model) has no configuration", at: volumes.location)
+            }
+            guard try await clearSeed(name) else {
+                let what = "a process from the previous attempt has not exited yet"
+                throw OperatorError(.process, what, at: volumes.location(of: name))
+            }
+            let probed = seen.members.compactMap(\.probe.revision).max() ?? 0
+            let reached = max(probed, await highestReportedRevision())
+            let snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
+            let accounts = try await saveRootUsers(of: record)
+            try await volumes.seed(seed, from: snapshot, token: token, in: record)
+            let revision = snapshot.revision + snapshot.bump
+            var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
+            let recipe = SeedRecipe(seed, token: token, in: record)
+            build.contents = SeedBuild.Contents(recipe, like: model, revision: revision)
+            memory.seed.withLock { [build] in $0 = (build, accounts) }
+            return .changed(from: restore.source, to: "\(name), at revision \(revision)")
         } catch {
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
             build.failure = error.description
             build.failures = 1
             if let last, last.restore == restore { build.failures += last.failures }
-            preparedSeed.record(build, contents: nil)
+            memory.seed.withLock { [build] in $0 = (build, []) }
             throw error
         }
     }
 
-    private func buildAhead(
-        from restore: PreparedRestore,
-        like model: String,
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> PreparedSeed.Contents {
-        let token = record.successorToken(nonce: newUID())
-        guard let seed = record.successor(like: model, token: token)?.members.first else {
-            throw OperatorError(.state, "\(model) has no configuration", at: volumes.location)
-        }
-        guard try await clearSeed(seed.name) else {
-            let what = "a process from the previous attempt has not exited yet"
-            throw OperatorError(.process, what, at: volumes.location(of: seed.name))
-        }
-        let probed = seen.members.compactMap(\.probe.revision).max() ?? 0
-        let reached = max(probed, await highestReportedRevision())
-        let snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
-        let recipe = try await recipe(of: seed, from: restore, token: token, record)
-        try await volumes.seed(seed, from: snapshot, token: token, in: record)
-        let revision = snapshot.revision + snapshot.bump
-        return PreparedSeed.Contents(recipe: recipe, model: model, revision: revision)
-    }
-
-    /// Saves the passwords that the seed's data gets.
-    private func recipe(
-        of seed: ClusterRecord.Member,
-        from restore: PreparedRestore?,
-        token: String,
-        _ record: ClusterRecord
-    ) async throws(OperatorError) -> PreparedSeed.Recipe {
-        var accounts: [Account] = []
-        if record.accepted.spec.auth.enabled == true {
-            guard let passwords else { throw OperatorError.authUnsupported }
-            accounts = try await passwords.save(for: record.accepted.spec.auth)
-        }
-        return PreparedSeed.Recipe(
-            restore: restore,
-            name: seed.name,
-            peerURL: seed.peerURL,
-            token: token,
-            isEmbedded: seed.launch?.isEmbedded,
-            auth: record.restoredAuth(of: seed),
-            accounts: accounts
-        )
+    /// Saves the passwords that a seed's data is about to get.
+    @discardableResult
+    func saveRootUsers(of record: ClusterRecord) async throws(OperatorError) -> [Account] {
+        guard record.accepted.spec.auth.enabled == true else { return [] }
+        guard let passwords else { throw OperatorError.authUnsupported }
+        return try await passwords.save(for: record.accepted.spec.auth)
     }
 
     func releaseSeed(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
         guard let name = record.reservedSeedName else { return .unchanged }
-        preparedSeed.forget()
+        memory.forgetSeed()
         guard try await volumes.releaseSeed(name) else {
             return .notYet("a process that was building \(name) has not exited yet")
         }
@@ -97,26 +75,39 @@ extension Executor {
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
         let reported = await highestReportedRevision()
-        guard let recovery = record.recovery, let source = recovery.source,
-            let snapshot = recovery.seedSnapshot(reportedRevision: reported),
-            var next = record.successor(from: source)
+        guard let source = record.recovery?.source,
+            let snapshot = record.recovery?.seedSnapshot(reportedRevision: reported),
+            let seed = record.successor(from: source)?.members.first
         else {
             let what = "the recovery has no snapshot to start from"
             throw OperatorError(.state, what, at: volumes.location)
         }
-        let seed = next.members[0]
-        let wanted = try await recipe(of: seed, from: recovery.restore, token: source.token, record)
-        var revision = snapshot.revision + snapshot.bump
-        if let prepared = preparedSeed.contents, prepared.recipe == wanted,
-            prepared.revision >= revision, await volumes.state(of: seed.name, in: record) == .intact
-        {
-            revision = prepared.revision
-        } else {
-            guard try await clearSeed(seed.name) else {
-                return .notYet("a process from the previous attempt has not exited yet")
-            }
-            try await build(seed, from: snapshot, token: source.token, &record)
+        try await saveRootUsers(of: record)
+        guard try await clearSeed(seed.name) else {
+            return .notYet("a process from the previous attempt has not exited yet")
         }
+        try await build(seed, from: snapshot, token: source.token, &record)
+        return try await switchToSeed(at: snapshot.revision + snapshot.bump, &record, seen)
+    }
+
+    func usePreparedSeed(
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        guard let built = seen.seedBuild?.contents else { return .unchanged }
+        return try await switchToSeed(at: built.revision, &record, seen)
+    }
+
+    /// Records the new cluster, whose only member is the seed.
+    private func switchToSeed(
+        at revision: Int64,
+        _ record: inout ClusterRecord,
+        _ seen: Observation
+    ) async throws(OperatorError) -> Outcome {
+        guard let recovery = record.recovery, let source = recovery.source,
+            var next = record.successor(from: source)
+        else { return .unchanged }
+        let seed = next.members[0]
         // Only until the new cluster is recorded can the restore be canceled (safety rule 8).
         if recovery.room?.members.contains(source.survivor) != true {
             try await volumes.evacuate([source.survivor], in: record)
@@ -129,7 +120,7 @@ extension Executor {
         }
         let before = record.clusterID
         try await changeMembers(&record) { $0 = next }
-        preparedSeed.forget()
+        memory.forgetSeed()
         await runtime.reserve(record)
         let caveats =
             "; log entries not known to be committed were kept (\(source.undecided)); "
@@ -173,7 +164,7 @@ extension Executor {
     }
 
     private func clearSeed(_ name: String) async throws(OperatorError) -> Bool {
-        preparedSeed.forget()
+        memory.forgetSeed()
         return try await volumes.clearSeed(name)
     }
 }

@@ -1,36 +1,5 @@
 import ClusterAPI
 import Planning
-import Synchronization
-
-/// What this operator knows about a standby. Without it, a new one checks the volume again.
-final class StandbyMemory: Sendable {
-    let staged = Mutex<StagedData?>(nil)
-    private let promotionAsked = Mutex<Timestamp?>(nil)
-
-    func fill(_ seen: inout Observation) {
-        seen.staged = staged.withLock { $0 }
-        let (isAsked, now) = (seen.spec.standby?.promote == true, seen.now.wall)
-        seen.promotionAsked = promotionAsked.withLock { time in
-            time = isAsked ? min(time ?? now, now) : nil
-            return time
-        }
-    }
-
-    func update(at now: Timestamp, _ change: (inout StagedData) -> Void) {
-        var data = staged.withLock { $0 } ?? StagedData(at: now)
-        data.at = now
-        change(&data)
-        staged.withLock { [data] in $0 = data }
-    }
-
-    func recordFailure(_ error: OperatorError, at now: Timestamp) {
-        update(at: now) { data in
-            data.checked = nil
-            data.failure = error.description
-            data.failures += 1
-        }
-    }
-}
 
 /// The steps of a standby.
 extension Executor {
@@ -53,11 +22,11 @@ extension Executor {
             if update?.isSnapshot == true { try await volumes.stamp(member, in: record) }
             point = try await standbyData.stage(fetched, for: member, in: record)
         } catch {
-            standby.recordFailure(error, at: clocks.wallNow())
+            memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error
         }
         let now = clocks.wallNow()
-        standby.update(at: now) { data in
+        memory.updateStaged(at: now) { data in
             data.point = point
             guard let update else {
                 data.checked = now
@@ -66,7 +35,7 @@ extension Executor {
             (data.updated, data.failure, data.failures) = (now, nil, 0)
             if update.isComplete, point == update.point { data.synced = update.order.asked }
         }
-        // Changes arrive every few seconds, and would flood the journal.
+        
         guard let fetched, update?.isSnapshot == true else { return .unchanged }
         return .changed(from: fetched.source, to: "\(member), at revision \(fetched.revision)")
     }
@@ -76,7 +45,7 @@ extension Executor {
         _ record: inout ClusterRecord,
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
-        guard record.isStandby == true else { return .unchanged }
+        guard record.isStandby else { return .unchanged }
         // An earlier attempt may have built the data, for the address that the member has now.
         let isBuilt = seen.members.first?.directory == .intact
         var next = try await configured(record, seen, confirmsPlacement: !isBuilt)
@@ -107,13 +76,10 @@ extension Executor {
         _ record: ClusterRecord
     ) async throws(OperatorError) {
         do throws(OperatorError) {
-            if record.accepted.spec.auth.enabled == true {
-                guard let passwords else { throw OperatorError.authUnsupported }
-                _ = try await passwords.save(for: record.accepted.spec.auth)
-            }
+            try await saveRootUsers(of: record)
             try await standbyData.promote(point, in: record)
         } catch {
-            standby.recordFailure(error, at: clocks.wallNow())
+            memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error
         }
     }

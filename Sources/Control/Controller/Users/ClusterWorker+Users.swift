@@ -168,12 +168,9 @@ extension ClusterWorker {
 extension Observation {
     /// Why no user can be changed now.
     fileprivate var obstacleToUsers: UserReconciler.Problem? {
-        if spec.paused { return (.paused, "the cluster's spec.paused is true") }
-        guard case .read(let record) = record, record.phase == .bootstrapped,
-            record.recovery == nil, VoterSet(self).hasQuorum
-        else { return (.notServing, "the cluster is not serving") }
-        if let adoption = record.adoption, adoption.stage != .complete {
-            return (.adopting, "users are left alone until the adoption is complete")
+        if let obstacle = obstacle(to: .users) { return obstacle }
+        guard case .read(let record) = record, VoterSet(self).hasQuorum else {
+            return (.notServing, "the cluster is not serving")
         }
         // A password must not cross the network before the TLS that the spec wants.
         guard record.mayUsePasswords else { return (.authenticationPending, "waiting for TLS") }

@@ -133,7 +133,7 @@ extension ClusterRecord {
         at addresses: [Member.Address],
         from source: Adoption? = nil
     ) {
-        phase = .bootstrapped
+        activity = .serving
         clusterID = list.clusterID
         members = zip(members, zip(list.entries, addresses)).map { planned, other in
             Member(

@@ -5,7 +5,7 @@ extension ClusterView {
     func backupJobs(beside steps: [Step]) -> [BackgroundJob] {
         let endsService = steps.contains { step in
             switch step {
-            case .beginRestore, .beginRecovery, .setDesiredState, .discard: true
+            case .rebuild(.beginRestore), .rebuild(.beginRecovery), .setDesiredState, .discard: true
             default: false
             }
         }
@@ -19,17 +19,14 @@ extension ClusterView {
             isDeltaLogDue ? .writeDeltaLog : nil,
             restoreToFetch.map(BackgroundJob.fetch),
             isDrillDue ? .drill : nil,
-            isActive && voters.hasQuorum ? seen.dueRewind.map(BackgroundJob.rewind) : nil,
+            permits(.backups) && voters.hasQuorum ? seen.dueRewind.map(BackgroundJob.rewind) : nil,
         ].compactMap(\.self)
     }
 
-    private var isActive: Bool {
-        record.phase == .bootstrapped && record.desired == .up && record.recovery == nil
-            && !spec.paused
-    }
+    
 
     package var dueBackup: BackupOrder? {
-        guard let backups = seen.backups, backups.underWay == nil, isActive, voters.hasQuorum else {
+        guard let backups = seen.backups, backups.underWay == nil, permits(.backups), voters.hasQuorum else {
             return nil
         }
         let now = seen.now.wall
@@ -83,7 +80,7 @@ extension ClusterView {
     /// The delta log has no writer, and has a full backup to start from.
     package var isDeltaLogDue: Bool {
         guard let backups = seen.backups, spec.backup.continuous.isEnabled, !backups.isFollowed,
-            isActive, backups.last?.incarnation == record.incarnation
+            permits(.backups), backups.last?.incarnation == record.incarnation
         else { return false }
         // Once a diverged cluster reached the log's revision, two histories would look like one.
         if let log = backups.log, log.incarnation == record.incarnation, log.isAstray == true {
@@ -109,7 +106,7 @@ extension ClusterView {
 
     package var isDrillDue: Bool {
         guard let backups = seen.backups, spec.backup.drillSchedule != nil, backups.drilling == nil,
-            let last = backups.last, isActive
+            let last = backups.last, permits(.backups)
         else { return false }
         let now = seen.now.wall
         // A drill dated in the future means that the clock was set back.

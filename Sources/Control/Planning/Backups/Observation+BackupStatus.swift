@@ -10,7 +10,7 @@ extension Observation {
             return .init(
                 .pending,
                 message: backupsAbsence?.message ?? backups.underWay ?? backups.failure
-                    ?? hindranceToBackups
+                    ?? backupObstacle
             )
         }
         var status = EtcdBackup.Status(.taken)
@@ -22,12 +22,9 @@ extension Observation {
     }
 
     /// Why none can be taken now; nil when one can.
-    private var hindranceToBackups: String? {
-        guard case .read(let record) = record, record.phase == .bootstrapped else {
-            return "the cluster is not bootstrapped yet"
-        }
-        if spec.paused { return "the cluster is paused" }
-        if record.desired != .up || spec.replicas == 0 { return "the cluster is down" }
+    private var backupObstacle: String? {
+        if let obstacle = obstacle(to: .backups) { return obstacle.message }
+        if spec.replicas == 0 { return "the cluster is down" }
         return VoterSet(self).hasQuorum ? nil : "the cluster has no quorum"
     }
 

@@ -40,6 +40,9 @@ struct DisruptionBudget {
             return refusal
         }
         for step in plan.steps {
+            guard step.operation.map(cluster.record.activity.permits) ?? true else {
+                return .refused(nil)
+            }
             let objection =
                 refusal(of: step, because: plan.reason)
                 ?? DataCheck(before: step, cluster)?.objection(lost: findings.lost)

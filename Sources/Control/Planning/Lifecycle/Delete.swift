@@ -23,7 +23,7 @@ extension ClusterView {
     }
 
     private func deletionBlocker(_ missing: SpecMissing) -> String? {
-        if record.isAdopting {
+        if !permits(.shutdown) {
             return "cannot delete the cluster during adoption: the remaining original members "
                 + "would lose quorum"
         }
@@ -43,10 +43,8 @@ extension ClusterView {
         }
         let why = "the cluster is being deleted"
         if let stop = stopAll(because: why, .deleting) { return stop }
-        // These steps write to the cluster's directory, and would create it again.
-        if let step = seen.runningStep,
-            step.savesReplacedData || step.preparesSeed || step.stagesStandby
-        {
+        // A rebuild's steps write to the cluster's directory, and would create it again.
+        if let step = seen.runningStep, case .rebuild = step {
             return .wait(for: step.end, because: why, .deleting)
         }
         return .act(.discard, because: why, .deleting)

@@ -10,7 +10,7 @@ extension ClusterView {
                 + "again"
         } else if spec.replicas > 0 {
             return []
-        } else if record.isAdopting {
+        } else if !permits(.shutdown) {
             let message =
                 "cannot scale to 0 during adoption: the operator cannot stop the cluster's "
                 + "original members"

@@ -74,6 +74,8 @@ package struct Observation: Hashable, Sendable {
     /// needs none.
     package var seedAbsence: Absence?
     package var seedBuild: SeedBuild?
+    /// The highest revision in the last status; 0 if that is lost. Observed only during a switch.
+    package var reportedRevision: Int64 = 0
     /// Nil until this operator has looked at a standby's volume.
     package var staged: StagedData?
     /// When this operator first saw `spec.standby.promote`; nil while that is not true.

@@ -1,10 +1,9 @@
 package import ClusterAPI
 
 /// The decisions about a cluster that must never be made twice, stored as `cluster.json`.
-///
-/// The phase advances `planned -> started -> bootstrapped` (safety rule 11). `started` is persisted
-/// before the first process starts, so from that phase on data may exist.
-package struct ClusterRecord: Hashable, Sendable, Codable {
+package struct ClusterRecord: Hashable, Sendable {
+    /// It only advances (safety rule 11, bootstrap once). `started` is persisted before the first
+    /// process starts, so from that phase on data may exist.
     package enum Phase: String, Hashable, Sendable, Codable, Comparable, CaseIterable {
         /// Names, ports and the token are chosen; nothing has run.
         case planned
@@ -32,10 +31,11 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var uid: String
     /// Starts at 1, and increases each time the cluster is rebuilt from a backup or a survivor.
     package var incarnation: Int
-    package var phase: Phase
-    package private(set) var desired: Desired
+    /// Never `.adopting`, which follows from the members. Use `activity`.
+    var storedActivity = Activity.planned
+    package internal(set) var desired: Desired
     /// The value of `desired` before deletion was requested; nil if it never was.
-    package private(set) var desiredBefore: Desired?
+    package internal(set) var desiredBefore: Desired?
     /// The value of `--initial-cluster-token`.
     package var token: String
     /// etcd's cluster ID in lower-case hexadecimal, computed in advance from the token and peer
@@ -46,19 +46,14 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var nextOrdinal: Int
     /// Removed members, newest last. They keep IDs from being reused (safety rule 6), and show how
     /// often members were replaced (safety rule 15).
-    package private(set) var departed: [Departed]
+    package internal(set) var departed: [Departed]
     /// The voters added outside the operator, as last observed; nil if there are none.
     package var unmanagedVoters: [UnmanagedVoter]?
     /// The declared users, by name; nil if there are none.
     package var users: [String: UserRecord]?
     /// Nil unless the cluster came from a StatefulSet.
     package var adoption: Adoption?
-    /// True for a standby until its promotion, and otherwise nil.
-    package var isStandby: Bool?
-    /// Set while the cluster is being rebuilt.
-    package var recovery: Recovery?
-    /// Set while a requested restore prepares the cluster that replaces this one.
-    package var reservedSeed: ReservedSeed?
+    
     /// Oldest first; nil if there are none.
     package var replaced: [ReplacedCluster]?
     /// Every restore ever started, oldest first; nil if there are none.
@@ -94,15 +89,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     /// (safety rule 10).
     package var sourceFolder: FileIdentity?
 
-    /// Must list every stored property: an optional one that is missing here is silently not saved.
-    private enum CodingKeys: String, CodingKey {
-        case namespace, name, uid, incarnation, phase, desired, desiredBefore, token, clusterID
-        case members, nextOrdinal, departed
-        case unmanagedVoters = "strangers"
-        case recovery, restores, lastDataLoss, predecessors, rollout, defaults, accepted, applied
-        case retiringTLS, source, sourceFolder, reservedSeed, replaced, objectDefaults, adoption
-        case users, isStandby, scheduleOffset
-    }
+    
 
     /// A member's address and its pair of ports within a block. A removed member frees its slot,
     /// and free slots are reused in rotation.
@@ -235,7 +222,6 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
         name = cluster.name.name
         self.uid = uid
         incarnation = 1
-        phase = .planned
         desired = .up
         self.token = token
         var declared = cluster

@@ -4,7 +4,7 @@ extension ClusterView {
     /// Restarts members with a changed configuration, one at a time and the leader last. Each must
     /// be healthy, and hold the same data as the others, before the next is touched.
     func rollOut(_ findings: Findings) -> [Proposal] {
-        guard record.phase == .bootstrapped else { return [] }
+        guard permits(.reconfiguration) else { return [] }
         if let begin = beginRollout() { return [begin] }
         guard let rollout = record.rollout, rollout.halted == nil else { return [] }
         if let member = members.first(where: { $0.record.next != nil }), member.isRunning {

@@ -93,48 +93,8 @@ package enum Step: Hashable, Sendable {
     case haltRollout(why: String)
     case finishRollout
 
-    // Recovery and restore.
-
-    /// Set a name aside for the restored cluster's first member.
-    case reserveSeed
-    /// Build that member's data while the cluster serves, with the configuration of another.
-    case prepareSeed(PreparedRestore, like: String)
-    /// Delete that data, which no restore needs any more.
-    case releaseSeed
-    case beginRestore(PreparedRestore)
-    case beginRecovery
-    case cancelRecovery
-    /// Record whose data is salvaged; nil if no member has any.
-    case chooseSurvivor(member: String?)
-    /// Leave both the choice and the snapshot until the new cluster serves.
-    case deferSalvage
-    /// Make a snapshot of all that the survivor holds.
-    case salvage
-    /// Return to selecting a survivor, after marking this one as damaged if a reason is given.
-    case abandonSurvivor(damage: String?)
-    /// Continue a restore without a safety backup.
-    case skipSalvage
-    /// Continue a recovery from the survivor instead of the newer backup.
-    case dropRestore
-    /// Give up the Pods of stopped members, so that the seed's fits.
-    case makeRoom(members: [String])
-    /// Create the first member of the new cluster, unless it is prepared, and record that cluster.
-    case buildSeed
-    /// Mark the old members' directories as retired, and move them to the trash.
-    case retireOld
-    /// Make the safety backup of a finished restore from the trash.
-    case saveReplacedData(restore: String)
-    /// Leave a finished restore without a safety backup.
-    case skipReplacedData(restore: String)
-    /// Give up the Pods that were kept for a restore's safety backup.
-    case releaseReplacedMembers(restore: String)
-
-    // Standby.
-
-    /// Apply what was fetched to a standby's data; with nil, check that data.
-    case stageStandby(PreparedRestore?)
-    /// Make that data the first member's. The caveat says what it may lack.
-    case promoteStandby(caveat: String?)
+    /// A step of a restore, a recovery or a standby.
+    indirect case rebuild(RebuildStep)
 
     /// It is complete only when a process has exited.
     var endsProcess: Bool {
@@ -157,12 +117,8 @@ package enum Step: Hashable, Sendable {
             .markBootstrapped, .setDesiredState, .markForRemoval, .cancelRemoval, .putAside,
             .putBack, .allocateMember, .addLearner, .recordLearner, .promote, .recordVoter,
             .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
-            .haltRollout, .finishRollout, .beginRestore, .beginRecovery, .cancelRecovery,
-            .chooseSurvivor, .salvage, .abandonSurvivor, .skipSalvage, .dropRestore, .buildSeed,
-            .retireOld, .saveReplacedData, .skipReplacedData, .enableAuthentication,
-            .updateRootUsers, .disableAuthentication, .reserveSeed, .prepareSeed, .releaseSeed,
-            .makeRoom, .releaseReplacedMembers, .deferSalvage, .enableDowngrade, .cancelDowngrade,
-            .setAdoptionStage, .stageStandby, .promoteStandby:
+            .haltRollout, .finishRollout, .enableAuthentication, .updateRootUsers,
+.disableAuthentication, .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .rebuild:
             false
         }
     }

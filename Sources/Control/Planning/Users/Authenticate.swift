@@ -4,16 +4,14 @@ extension ClusterView {
     /// Applies `spec.auth.enabled` and the wanted passwords. It precedes healing, which needs the
     /// operator's user.
     func authenticate() -> [Proposal] {
-        guard record.phase == .bootstrapped, record.recovery == nil, isMeantToRun,
-            let auth = seen.auth, !auth.isLockedOut, auth.obstacle == nil, auth.failure == nil,
-            let change = authChange, spec.auth.enabled == false || record.mayUsePasswords,
-            !leavesUsersAlone
+        guard permits(.users), isMeantToRun,
+ let auth = seen.auth, !auth.isLockedOut, auth.obstacle == nil, auth.failure == nil,
+            let change = authChange, spec.auth.enabled == false || record.mayUsePasswords
         else { return [] }
         return [.act(change.step, because: change.reason, .running)]
     }
 
-    /// A canceled adoption must leave the cluster's users as they were.
-    private var leavesUsersAlone: Bool { record.adoption.map { $0.stage != .complete } ?? false }
+    
 
     /// What separates the cluster from the spec; nil if nothing does, or that is unknown.
     private var authChange: (step: Step, reason: String)? {
@@ -43,7 +41,7 @@ extension ClusterView {
         }
         if let lockout = seen.lockout { return findings.note(.degraded, .loginFailed, lockout) }
         if let failure = auth.failure { return findings.note(.degraded, .stepFailed, failure) }
-        if leavesUsersAlone { return }
+        if record.isAdopting, !record.activity.permits(.users) { return }
         let unchecked = auth.isEnabled == nil && !seen.serving.isEmpty
         guard let state = unchecked ? "authentication is not checked yet" : authChange?.reason
         else { return }

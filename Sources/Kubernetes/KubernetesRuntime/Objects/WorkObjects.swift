@@ -197,7 +197,7 @@ extension ClusterRecord {
 
     var wantsWorkPod: Bool {
         if accepted.spec.backup.store.isThere || recovery?.restore != nil { return true }
-        if replaced != nil || isStandby == true { return true }
+        if replaced != nil || isStandby { return true }
         if accepted.metadata.annotations[EtcdCluster.workPodAnnotation] != nil { return true }
         guard let restore = accepted.spec.restore else { return false }
         return !hasRestored(restore.id)

@@ -7,8 +7,8 @@ extension KubernetesChecker {
     func operatorPlanned(_ plan: Plan) {
         for step in plan.steps {
             switch step {
-            case .makeRoom: world.stage.count(.roomMade)
-            case .skipReplacedData(let id): skippedSafetyBackups.insert(id)
+            case .rebuild(.makeRoom): world.stage.count(.roomMade)
+            case .rebuild(.skipReplacedData(let id)): skippedSafetyBackups.insert(id)
             default: break
             }
         }

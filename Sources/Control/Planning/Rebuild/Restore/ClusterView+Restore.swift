@@ -9,9 +9,7 @@ package func restoreWithSnapshot(_ seen: Observation) -> ClusterSpec.Restore? {
 extension ClusterView {
     /// The restore that has yet to begin, declared or automatic.
     var wantedRestore: ClusterSpec.Restore? {
-        guard record.recovery == nil, record.desired != .deleted, !record.isAdopting, !spec.paused,
-            !isStandby
-        else { return nil }
+        guard permits(.restore), !isStandby else { return nil }
         let declared = spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
         if record.phase == .planned { return declared ?? restoreOfEarlierCluster }
         guard let delay = automaticRestoreDelay, delay <= .zero else { return declared }

@@ -81,6 +81,17 @@ extension ClusterView {
 
     // MARK: - With the members stopped
 
+    /// The seed that was built beforehand is what building it now would give.
+    func isSeedPrepared(for recovery: Recovery) -> Bool {
+        guard let build = recovery.restore.flatMap(seen.seedBuild(from:)), build.isUsable,
+            let built = build.contents, let source = recovery.source,
+            let seed = record.successor(from: source)?.members.first,
+            let needed = recovery.seedSnapshot(reportedRevision: seen.reportedRevision)
+        else { return false }
+        return built.recipe == SeedRecipe(seed, token: source.token, in: record)
+            && built.revision >= needed.revision + needed.bump
+    }
+
     /// Takes the room for a seed's Pod from the stopped members, or waits for that Pod.
     func placeSeed(_ absence: Absence, in recovery: Recovery) -> Proposal {
         // The survivor's Pod stays for as long as the new cluster may be built from its snapshot.
@@ -103,11 +114,5 @@ extension ClusterView {
         let since = recovery.room?.at ?? recovery.salvaged?.at ?? recovery.at
         guard seen.now.wall.since(since) >= Self.seedTimeout else { return nil }
         return "restore \(restore.id) has waited \(Self.seedTimeout.text) for \(absence.message)"
-    }
-}
-
-extension Step {
-    package var preparesSeed: Bool {
-        if case .prepareSeed = self { true } else { false }
     }
 }

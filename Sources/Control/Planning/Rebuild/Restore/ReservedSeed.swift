@@ -19,11 +19,41 @@ package struct SeedBuild: Hashable, Sendable {
     package var failure: String?
     /// The number of failures in a row.
     package var failures = 0
+    /// Nil if it failed.
+    package var contents: Contents?
+    /// The data is still intact, and has the current passwords. Observed only during the switch.
+    package var isUsable = false
+
+    package struct Contents: Hashable, Sendable {
+        let recipe: SeedRecipe
+        let model: String
+        /// The revision that the new cluster starts at.
+        package let revision: Int64
+
+        /// - Parameter model: The member whose configuration the seed takes.
+        package init(_ recipe: SeedRecipe, like model: String, revision: Int64) {
+            (self.recipe, self.model, self.revision) = (recipe, model, revision)
+        }
+    }
 
     package init(seed: String, restore: PreparedRestore, at: Duration) {
         self.seed = seed
         self.restore = restore
         self.at = at
+    }
+}
+
+/// What a seed's data depends on, apart from its snapshot, first revision and passwords.
+package struct SeedRecipe: Hashable, Sendable {
+    let name: String
+    let peerURL: String
+    let token: String
+    let isEmbedded: Bool?
+    let auth: RestoredAuth
+
+    package init(_ seed: ClusterRecord.Member, token: String, in record: ClusterRecord) {
+        (name, peerURL, self.token) = (seed.name, seed.peerURL, token)
+        (isEmbedded, auth) = (seed.launch?.isEmbedded, record.restoredAuth(of: seed))
     }
 }
 
@@ -34,6 +64,15 @@ extension ClusterRecord {
         guard reservedSeed == nil else { return }
         reservedSeed = ReservedSeed(ordinal: nextOrdinal, at: now)
         nextOrdinal += 1
+    }
+
+    /// Gives the cluster that a restore builds the identity that its seed was prepared with.
+    package mutating func takeIdentity(of build: SeedBuild?) {
+        guard let build, let contents = build.contents, build.seed == reservedSeedName,
+            build.restore == recovery?.restore, member(contents.model) != nil
+        else { return }
+        recovery?.source?.token = contents.recipe.token
+        recovery?.source?.model = contents.model
     }
 
     /// - Parameter nonce: Makes it unique.

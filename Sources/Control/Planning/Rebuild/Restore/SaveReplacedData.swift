@@ -8,7 +8,7 @@ extension ClusterView {
     func saveReplacedData() -> [Proposal] {
         guard let unsaved = seen.unsavedData else { return [] }
         if unsaved.isSaved {
-            let step = Step.releaseReplacedMembers(restore: unsaved.restore)
+            let step = RebuildStep.releaseReplacedMembers(restore: unsaved.restore)
             return [.act(step, because: "their data is saved", savePhase)]
         }
         // A fetch may be undoing the restore from the same directory.
@@ -47,10 +47,4 @@ extension ClusterView {
     }
 
     var savePhase: Plan.Phase { members.count < spec.replicas ? .recovering : .running }
-}
-
-extension Step {
-    var savesReplacedData: Bool {
-        if case .saveReplacedData = self { true } else { false }
-    }
 }

@@ -41,8 +41,7 @@ extension ClusterRecord {
         }
         members[0].launched = true
         members[0].hasLog = true
-        isStandby = nil
-        phase = .bootstrapped
+        activity = .serving
     }
 }
 

@@ -4,7 +4,7 @@ import ClusterAPI
 /// Pod fetches what is new, a background step applies it, and the promotion starts the member.
 extension ClusterView {
     var isStandby: Bool {
-        record.phase == .planned && (spec.standby != nil || record.isStandby == true)
+        record.phase == .planned && (spec.standby != nil || record.isStandby)
     }
 
     func standBy(_ findings: inout Findings) -> [Proposal] {
@@ -87,11 +87,5 @@ extension ClusterView {
     func standbyOrder(beside steps: [Step]) -> StandbyOrder? {
         guard steps.isEmpty, seen.runningStep == nil, isMeantToRun, !spec.paused else { return nil }
         return StandbyView(seen)?.dueOrder
-    }
-}
-
-extension Step {
-    package var stagesStandby: Bool {
-        if case .stageStandby = self { true } else { false }
     }
 }

@@ -16,7 +16,7 @@ struct StandbyView {
 
     /// Nil unless the cluster is a standby.
     init?(_ seen: Observation) {
-        guard case .read(let record) = seen.record, record.isStandby == true,
+        guard case .read(let record) = seen.record, record.isStandby,
             let standby = seen.spec.standby
         else { return nil }
         self.seen = seen

@@ -168,7 +168,8 @@ extension ClusterView {
         }
         guard let wanted = restoreBeyondSurvivor else {
             if let absence = seen.seedAbsence { return placeSeed(absence, in: recovery) }
-            return .act(.buildSeed, because: recovery.why)
+            let step: RebuildStep = isSeedPrepared(for: recovery) ? .usePreparedSeed : .buildSeed
+            return .act(step, because: recovery.why)
         }
         let fetched = seen.fetched(for: wanted)
         guard let prepared = fetched, prepared.failure == nil else {

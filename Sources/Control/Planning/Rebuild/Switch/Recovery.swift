@@ -158,13 +158,12 @@ extension ClusterRecord {
         unmanagedVoters = nil
         recovery?.clusterID = self.clusterID
         members = [seed]
-        reservedSeed = nil
         nextOrdinal = max(nextOrdinal, seed.ordinal + 1)
         self.clusterID = clusterID
         self.token = token
         incarnation += 1
         // A cluster that starts from a backup has data, so treat it as having served.
-        phase = .bootstrapped
+        enter(.bootstrapped, recovery: recovery, seed: nil)
         recovery?.phase = .retiring
         recovery?.retiring = old.map(\.name)
         guard isOnKubernetes, let recovery, let restore = recovery.restore,

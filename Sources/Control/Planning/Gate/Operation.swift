@@ -1,0 +1,81 @@
+package import ClusterAPI
+
+/// Work that some activities must keep out.
+package enum Operation: Hashable, Sendable, CaseIterable {
+    /// Full backups, the delta log, drills and rewinds.
+    case backups
+    /// Changes of authentication and of declared users.
+    case users
+    /// Starting a restore.
+    case restore
+    /// Rollouts and scaling.
+    case reconfiguration
+    /// Stopping all members for `down`, `replicas: 0` or a deletion.
+    case shutdown
+}
+
+/// Why an operation has to wait, for the status.
+package typealias Obstacle = (reason: Reason, message: String)
+
+extension Activity {
+    /// The one table of what each activity permits.
+    package func permits(_ operation: Operation) -> Bool {
+        let permitted: [Operation] =
+            switch self {
+            case .planned, .bootstrapping: [.restore, .shutdown]
+            case .serving, .rebuilding(.preparing): Operation.allCases
+            case .adopting(nil): [.backups, .users, .reconfiguration]
+            // It can be canceled, and must then leave the users as they were.
+            case .adopting: [.backups, .reconfiguration]
+            case .rebuilding(.standby), .rebuilding(.cloning), .rebuilding(.switching): [.shutdown]
+            }
+        return permitted.contains(operation)
+    }
+
+    fileprivate var obstacle: Obstacle {
+        switch self {
+        case .adopting: (.adopting, "the cluster's adoption is not complete")
+        case .rebuilding(.standby): (.notServing, "the cluster is a standby")
+        case .rebuilding: (.notServing, "the cluster is being restored or recovered")
+        default: (.notServing, "the cluster is not bootstrapped yet")
+        }
+    }
+}
+
+extension ClusterRecord {
+    /// What keeps an operation out: a pause, the activity, or a command. Nil if nothing does.
+    package func obstacle(to operation: Operation, under spec: ClusterSpec) -> Obstacle? {
+        if spec.paused { return (.paused, "the cluster is paused") }
+        guard activity.permits(operation) else { return activity.obstacle }
+        // A cluster that is down can be restored.
+        let isWanted = desired == .up || desired == .down && operation == .restore
+        return isWanted || operation == .shutdown ? nil : (.notServing, "the cluster is down")
+    }
+
+    package func permits(_ operation: Operation) -> Bool {
+        obstacle(to: operation, under: accepted.spec) == nil
+    }
+}
+
+extension Observation {
+    package func obstacle(to operation: Operation) -> Obstacle? {
+        guard case .read(let record) = record else { return Activity.planned.obstacle }
+        return record.obstacle(to: operation, under: spec)
+    }
+}
+
+extension ClusterView {
+    func permits(_ operation: Operation) -> Bool { seen.obstacle(to: operation) == nil }
+}
+
+extension Step {
+    /// The gate refuses the step unless the activity permits this.
+    var operation: Operation? {
+        switch self {
+        case .enableAuthentication, .updateRootUsers, .disableAuthentication: .users
+        case .beginRollout, .allocateMember, .enableDowngrade: .reconfiguration
+        case .rebuild(.reserveSeed), .rebuild(.prepareSeed): .restore
+        default: nil
+        }
+    }
+}

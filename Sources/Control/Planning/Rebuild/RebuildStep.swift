@@ -1,0 +1,144 @@
+package enum RebuildStep: Hashable, Sendable {
+    // Before the switch.
+
+    /// Set a name aside for the restored cluster's first member.
+    case reserveSeed
+    /// Build that member's data while the cluster serves, with the configuration of another.
+    case prepareSeed(PreparedRestore, like: String)
+    /// Delete that data, which no restore needs any more.
+    case releaseSeed
+
+    // The switch.
+    case beginRestore(PreparedRestore)
+    case beginRecovery
+    case cancelRecovery
+    /// Record whose data is salvaged; nil if no member has any.
+    case chooseSurvivor(member: String?)
+    /// Leave both the choice and the snapshot until the new cluster serves.
+    case deferSalvage
+    /// Make a snapshot of all that the survivor holds.
+    case salvage
+    /// Return to selecting a survivor, after marking this one as damaged if a reason is given.
+    case abandonSurvivor(damage: String?)
+    /// Continue a restore without a safety backup.
+    case skipSalvage
+    /// Continue a recovery from the survivor instead of the newer backup.
+    case dropRestore
+    /// Give up the Pods of stopped members, so that the seed's fits.
+    case makeRoom(members: [String])
+    /// Create the first member of the new cluster, and record that cluster.
+    case buildSeed
+    /// Record the new cluster with the first member that was built beforehand.
+    case usePreparedSeed
+    /// Mark the old members' directories as retired, and move them to the trash.
+    case retireOld
+
+    // After the switch.
+    /// Make the safety backup of a finished restore from the trash.
+    case saveReplacedData(restore: String)
+    /// Leave a finished restore without a safety backup.
+    case skipReplacedData(restore: String)
+    /// Give up the Pods that were kept for a restore's safety backup.
+    case releaseReplacedMembers(restore: String)
+
+    // Standby.
+
+    /// Apply what was fetched to a standby's data; with nil, check that data.
+    case stageStandby(PreparedRestore?)
+    /// Make that data the first member's. The caveat says what it may lack.
+    case promoteStandby(caveat: String?)
+
+    var label: Step.Label {
+        switch self {
+        case .reserveSeed:
+            ("ReserveSeedMember", nil, "reserve a name for the restored cluster's first member")
+        case .prepareSeed(let prepared, _):
+            ("PrepareSeedMember", nil, "build the first member's data from \(prepared.source)")
+        case .releaseSeed:
+            ("ReleaseSeedMember", nil, "delete the member that was prepared for a restore")
+        case .beginRestore(let prepared):
+            ("BeginRestore", .restoreBegun, "restore the cluster from \(prepared.source)")
+        case .beginRecovery:
+            ("BeginRecovery", .recoveryBegun, "begin recovery from a surviving member")
+        case .cancelRecovery: ("CancelRecovery", .recoveryCancelled, "cancel the recovery")
+        case .chooseSurvivor(let name?):
+            ("SelectSurvivor", .survivorChosen, "select \(name), the most up-to-date surviving member")
+        case .chooseSurvivor(nil):
+            ("SelectSurvivor", .survivorChosen, "continue without a surviving member")
+        case .deferSalvage:
+            ("SelectSurvivor", .survivorChosen, "keep the old members' data for the safety backup")
+        case .salvage: ("SnapshotSurvivor", .salvaged, "snapshot the surviving member's data")
+        case .abandonSurvivor:
+            ("AbandonSurvivor", .survivorAbandoned, "select another surviving member")
+        case .skipSalvage:
+            ("SkipSafetyBackup", .salvageSkipped, "continue the restore without a safety backup")
+        case .dropRestore:
+            ("DropRestore", .restoreDropped, "recover from the surviving member instead of the backup")
+        case .makeRoom(let members):
+            ("MakeRoom", nil, "give up the Pods of \(members.joined(separator: ", "))")
+        case .buildSeed:
+            ("CreateSeedMember", .seedBuilt, "create the first member of the new cluster")
+        case .usePreparedSeed:
+            ("CreateSeedMember", .seedBuilt, "switch to the member that was prepared for the restore")
+        case .retireOld: ("RetireOldMembers", .recovered, "retire the old members' directories")
+        case .saveReplacedData(let id):
+            ("SnapshotSurvivor", .salvaged, "snapshot the data that restore \(id) replaced")
+        case .skipReplacedData(let id):
+            ("SkipSafetyBackup", .salvageSkipped, "leave restore \(id) without a safety backup")
+        case .releaseReplacedMembers(let id):
+            ("ReleaseReplacedMembers", nil, "release the members that restore \(id) replaced")
+        case .stageStandby(nil): ("UpdateStandby", nil, "check the standby's data")
+        case .stageStandby(let fetched?):
+            ("UpdateStandby", isJournaled ? .standbyLoaded : nil, "update the standby with \(fetched.source)")
+        case .promoteStandby: ("PromoteStandby", .standbyPromoted, "promote the standby")
+        }
+    }
+
+    var target: String? {
+        switch self {
+        case .chooseSurvivor(let member): member
+        case .makeRoom(let members): members.joined(separator: ",")
+        default: nil
+        }
+    }
+
+    /// A standby's changes arrive every few seconds, and would flood the journal.
+    package var isJournaled: Bool {
+        guard case .stageStandby(let fetched) = self else { return true }
+        return fetched?.standby?.isSnapshot == true
+    }
+
+    /// It changes no record, and reconciles continue while it runs.
+    package var runsInBackground: Bool {
+        switch self {
+        case .prepareSeed, .saveReplacedData, .stageStandby: true
+        default: false
+        }
+    }
+
+    /// It blocks the reconcile for a time that grows with the database.
+    package var scalesWithData: Bool {
+        switch self {
+        case .salvage, .makeRoom, .buildSeed, .usePreparedSeed, .retireOld, .promoteStandby: true
+        default: false
+        }
+    }
+}
+
+extension Step {
+    var preparesSeed: Bool { if case .rebuild(.prepareSeed) = self { true } else { false } }
+
+    var savesReplacedData: Bool {
+        if case .rebuild(.saveReplacedData) = self { true } else { false }
+    }
+}
+
+extension Proposal {
+    static func act(
+        _ step: RebuildStep,
+        because reason: String,
+        _ phase: Plan.Phase = .recovering
+    ) -> Proposal {
+        act(.rebuild(step), because: reason, phase)
+    }
+}
