@@ -6,7 +6,6 @@ package import Machine
 package import Planning
 import StateFiles
 import Storage
-import SystemClock
 
 /// What is kept of a cluster's backups on this machine, `backup/` in its directory:
 ///
@@ -162,7 +161,7 @@ struct BackupMemory: Hashable, Codable {
 
     /// - Parameter last: The store should have this; nil where nobody can tell.
     mutating func take(_ contents: BackupSeries.Contents, _ last: StoredChange?) {
-        looked = wallNow()
+        looked = host.clocks.wallNow()
         backups = contents.kept.suffix(BackupMemory.most).map(\.brief)
         // No state file may be larger than so many make it.
         let room = BackupMemory.most - backups.count
@@ -210,7 +209,7 @@ extension BackupMemory {
                 problems[BackupMemory.log] = gap.description + (cause ?? "")
                 return
             }
-            if wallNow().since(backup.time) < .seconds(86_400) { closedGap = gap.description }
+            if host.clocks.wallNow().since(backup.time) < .seconds(86_400) { closedGap = gap.description }
         }
         let parts = contents.deltas.filter { $0.lineage == lineage }
         if let first = parts.sorted(by: { $0.last < $1.last }).firstAfterHole {
@@ -371,7 +370,7 @@ extension ClusterDirectory {
         var seen = BackupObservation(store: place)
         seen.count = memory.backups.count
         // Where the clock was set back since, what came last has not the latest time.
-        let limit = wallNow().advanced(by: .seconds(300))
+        let limit = host.clocks.wallNow().advanced(by: .seconds(300))
         func rank(_ backup: Backup) -> (Int, Int, Timestamp) {
             (backup.incarnation, backup.time <= limit ? 1 : 0, backup.time)
         }

@@ -62,7 +62,7 @@ extension BackupJob {
         } else if try !SnapshotTrailer.isThere(in: snapshot) {
             try SnapshotTrailer.add(to: snapshot)
         }
-        let backup = Backup.name(at: saved.time, random: .random(in: 0...UInt32.max))
+        let backup = Backup.name(at: saved.time, random: host.random())
         let facts = try await reader.facts(of: path)
         let packed = "\(directory.spool)/\(backup).object"
         let object = try onDisk { () throws(DiskError) in try disk.open(packed, .create) }

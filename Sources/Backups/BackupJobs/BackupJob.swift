@@ -2,13 +2,9 @@ package import Backup
 import ClusterAPI
 package import Controller
 import DiskIO
-import EtcdAdmin
-import EtcdClient
 package import Machine
-import NIOPosix
 import Planning
 import StateFiles
-import SystemClock
 
 /// Takes one backup of a cluster that serves: copies a member's database, finds out what it holds,
 /// stores it, reads it back, and lets old ones go.
@@ -30,7 +26,7 @@ package struct BackupJob: Sendable {
 
     private let cluster: ClusterDirectory
     let directory: BackupDirectory
-    let reader: SnapshotReader
+    let reader: any SnapshotTools
     private let throttle = Throttle()
     private let report: @Sendable (String) -> Void
 
@@ -42,7 +38,7 @@ package struct BackupJob: Sendable {
     ) throws(OperatorError) {
         self.cluster = cluster
         directory = cluster.backups
-        reader = try SnapshotReader(memberBinary: memberBinary)
+        reader = try host.snapshots(memberBinary)
         self.report = report
     }
 
@@ -55,11 +51,13 @@ package struct BackupJob: Sendable {
         let lock = try directory.lock()
         defer { lock.release() }
         var memory = directory.memory().forStores(of: record.accepted.spec.backup)
-        memory.tried = wallNow()
-        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        memory.tried = host.clocks.wallNow()
         let urls = record.voters.map(\.clientURL)
-        let sampling = Task { [throttle] in await throttle.follow(urls, through: members) }
-        defer { sampling.cancel() }
+        let members = host.throttles ? host.members(cluster) : nil
+        let sampling = members.map { members in
+            Task { [throttle] in await throttle.follow(urls, through: members) }
+        }
+        defer { sampling?.cancel() }
         do throws(OperatorError) {
             let backup = try await take(order, of: record, &memory)
             memory.failures = 0
@@ -98,7 +96,7 @@ package struct BackupJob: Sendable {
             // What a backup has failed for may still be so.
             if memory.failures == 0 { memory.failure = nil }
         } catch {
-            memory.tried = wallNow()
+            memory.tried = host.clocks.wallNow()
             if memory.failures == 0 { memory.failure = error.description }
         }
         // A store may take its time, and must not keep out who wants a backup meanwhile.
@@ -286,7 +284,7 @@ package struct BackupJob: Sendable {
             let other = 1 - store.index
             if targets.indices.contains(other),
                 let since = contents.backlog(of: other, record)?.since,
-                wallNow().since(since) > .seconds(600)
+                host.clocks.wallNow().since(since) > .seconds(600)
             {
                 continue
             }
@@ -321,7 +319,7 @@ package struct BackupJob: Sendable {
             backup.lineage == fence.lineage, backup.epoch == fence.epoch,
             // It may have been packed before there was a key.
             backup.keyID == ring.sealingKey,
-            wallNow().since(backup.time) < BackupJob.patience
+            host.clocks.wallNow().since(backup.time) < BackupJob.patience
         {
             let path = "\(directory.spool)/\(backup.name).object"
             let object = try onDisk { () throws(DiskError) in try disk.open(path, .read) }
@@ -344,9 +342,9 @@ package struct BackupJob: Sendable {
         _ fence: Fence,
         _ ring: KeyRing
     ) async throws(OperatorError) -> (Backup, any DiskFile) {
-        let begun = wallNow()
-        let name = Backup.name(at: begun, random: .random(in: 0...UInt32.max))
-        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        let begun = host.clocks.wallNow()
+        let name = Backup.name(at: begun, random: host.random())
+        let members = host.members(cluster)
         let source = try await BackupSource.choose(of: record, members)
         try onDisk { () throws(DiskError) in
             try directory.disk.createDirectory(directory.spool)
@@ -356,7 +354,7 @@ package struct BackupJob: Sendable {
         let snapshot = try onDisk { () throws(DiskError) in try directory.disk.open(path, .create) }
         defer { snapshot.close() }
         // What changes from here on the copy may not have, and no watch tells (safety rule 25).
-        let client = members.streamer(of: source.url)
+        let client = members.connect(to: source.url)
         let authRevision = await client.authRevision()
         await client.close()
         guard let authRevision else {

@@ -1,7 +1,7 @@
+import Controller
 import Backup
 import ClusterAPI
 import Planning
-import SystemClock
 
 extension BackupSeries {
     /// How many of the newest backups that stay are test-read before any other expires.
@@ -75,7 +75,7 @@ extension BackupSeries {
 
 extension BackupSeries.Contents {
     /// A clock that is ahead would make all of them old (safety rule 30).
-    var now: Timestamp { min(wallNow(), newest ?? wallNow()) }
+    var now: Timestamp { min(host.clocks.wallNow(), newest ?? host.clocks.wallNow()) }
 
     func verdicts(on backups: [Backup], for record: ClusterRecord, store: Int, at now: Timestamp)
         -> [Retention.Verdict]

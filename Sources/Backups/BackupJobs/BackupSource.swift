@@ -3,11 +3,7 @@ import ClusterAPI
 import Controller
 import Cryptography
 import DiskIO
-import EtcdAdmin
-import EtcdClient
 import Machine
-import NIOCore
-import NIOPosix
 import PlainText
 import Planning
 import StateFiles
@@ -25,7 +21,7 @@ struct BackupSource: Sendable {
     /// whose data there is a doubt (safety rule 19).
     static func choose(
         of record: ClusterRecord,
-        _ members: EtcdMembers
+        _ members: any JobMembers
     ) async throws(OperatorError) -> BackupSource {
         let voters = record.voters.filter { $0.departure == nil }
         let looks = await members.lookPatiently(at: voters.map(\.clientURL))
@@ -65,16 +61,14 @@ struct BackupSource: Sendable {
         )
     }
 
-    func refusal(_ error: EtcdClientError) -> OperatorError {
-        OperatorError(.member, "cannot get a snapshot from \(member): \(error)")
-    }
+    
 
     /// Asks the member whether the copy holds what it does, and another whether that has the same.
     /// Returns who the other was; nil where nobody could tell, because it is alone or the history
     /// is gone already.
     func confirm(
         _ copy: SnapshotFacts,
-        _ members: EtcdMembers
+        _ members: any JobMembers
     ) async throws(OperatorError) -> String? {
         let revision = copy.hashRevision
         async let first = witnessHash(at: revision, of: witnesses.first?.url, members)
@@ -114,7 +108,7 @@ struct BackupSource: Sendable {
     private func witnessHash(
         at revision: Int64,
         of url: String?,
-        _ members: EtcdMembers
+        _ members: any JobMembers
     ) async -> HashComparison.Answer? {
         guard let url else { return nil }
         return try? await members.hash(at: revision, of: url)
@@ -122,32 +116,40 @@ struct BackupSource: Sendable {
 }
 
 extension BackupSource {
-    /// Writes the member's snapshot down, and checks that all of it came. Returns what came.
+    /// Writes the member's snapshot to a file, and verifies its checksum.
     func copy(
         to file: any DiskFile,
-        _ members: EtcdMembers,
+        _ members: any JobMembers,
         progress: (_ done: Int64, _ total: Int64) async -> Void
     ) async throws(OperatorError) -> ObjectFile.Sum {
         let sumBytes = 32
         var hash = SHA256()
         var tail: [UInt8] = []
         var size: Int64 = 0
-        let client = members.streamer(of: url)
-        var stream = try await client.snapshot(timeout: .hours(6)).mapError(refusal).get()
-        while true {
-            let result = await stream.next()
-            guard let piece = try result.mapError(refusal).get() else { break }
-            let start = size
-            try onDisk { () throws(DiskError) in try file.writePaced(piece.bytes, at: start) }
-            size += Int64(piece.bytes.count)
-            tail += piece.bytes
-            if tail.count > sumBytes {
-                hash.update(data: Array(tail.dropLast(sumBytes)))
-                tail.removeFirst(tail.count - sumBytes)
+        let client = members.connect(to: url)
+        var failure: OperatorError?
+        do throws(MemberError) {
+            try await client.readSnapshot { bytes, left in
+                do throws(DiskError) {
+                    try file.writePaced(bytes, at: size)
+                } catch {
+                    failure = OperatorError(state: error)
+                    return false
+                }
+                size += Int64(bytes.count)
+                tail += bytes
+                if tail.count > sumBytes {
+                    hash.update(data: Array(tail.dropLast(sumBytes)))
+                    tail.removeFirst(tail.count - sumBytes)
+                }
+                await progress(size, size + left)
+                return true
             }
-            await progress(size, size + Int64(piece.left))
+        } catch {
+            failure = OperatorError(.member, "cannot get a snapshot from \(member): \(error)")
         }
         await client.close()
+        if let failure { throw failure }
         guard tail.count == sumBytes, tail.elementsEqual(hash.finalize()) else {
             throw OperatorError(
                 .member,

@@ -1,6 +1,6 @@
+import Controller
 import ClusterAPI
 import Synchronization
-import SystemClock
 
 /// Keeps what is told of a long work to a few times a second.
 final class Pace: Sendable {
@@ -11,7 +11,7 @@ final class Pace: Sendable {
     ///
     /// - Parameter total: Nil where nobody knows how much there will be.
     func text(_ what: String, _ done: Int64, of total: Int64?) -> String? {
-        let now = monotonicNow()
+        let now = host.clocks.monotonicNow()
         let isDue = last.withLock { last in
             if let last, now - last < Pace.pause { return false }
             last = now

@@ -1,7 +1,6 @@
 import Backup
 import Controller
 import DiskIO
-import NIOPosix
 
 /// Compresses and encrypts a spooled snapshot into the object that the store will get.
 struct Packing: Sendable {
@@ -42,7 +41,7 @@ struct Packing: Sendable {
     ) async -> Outcome {
         defer { progress.finish() }
         return await withCheckedContinuation { (waiter: CheckedContinuation<Outcome, Never>) in
-            NIOThreadPool.singleton.submit { _ in
+            host.offload {
                 do throws(OperatorError) {
                     let sums = try run(known: known) { done in
                         progress.yield(done)

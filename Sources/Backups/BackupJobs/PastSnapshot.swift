@@ -149,7 +149,7 @@ package struct PastSnapshot {
         memberBinary: String? = nil,
         tell: (String) -> Void
     ) async throws(OperatorError) {
-        let disk = FileDisk()
+        let disk = host.disk
         let ring = try spec.keyRing()
         let work = PastSnapshot.workPath(of: path)
         let file = try onDisk { () throws(DiskError) in
@@ -172,7 +172,7 @@ package struct PastSnapshot {
             }
             try onDisk { () throws(DiskError) in try file.sync() }
             guard let target else { return }
-            let tools = try SnapshotReader(memberBinary: memberBinary)
+            let tools = try host.snapshots(memberBinary)
             try await target.apply(to: path, series, spec, in: work, on: disk, tools) { tell($0) }
         } catch {
             // Half of it would look like all.

@@ -2,12 +2,9 @@ import Backup
 package import ClusterAPI
 package import Controller
 import DiskIO
-import EtcdAdmin
-import EtcdClient
 import EtcdProto
 import FoundationEssentials
 package import Machine
-import NIOPosix
 import StateFiles
 
 /// Puts some ranges of keys back to what they were at another moment, as new writes to the cluster
@@ -65,7 +62,7 @@ package struct PrefixRestore {
         try await past.write(to: then, tell: tell)
         endpoint = try await present.write(to: now, tell: tell)
         tell("comparing keys")
-        let reader = try SnapshotReader(memberBinary: nil)
+        let reader = try host.snapshots(nil)
         changes = try await reader.difference(
             now,
             then,
@@ -117,7 +114,7 @@ package struct PrefixRestore {
             var request = RangeRequest()
             (request.key, request.rangeEnd) = (Data(span.start), Data(span.rangeEnd))
             (request.revision, request.countOnly) = (revision, true)
-            do throws(EtcdClientError) {
+            do throws(MemberError) {
                 count += try await client.range(request).count
             } catch {
                 throw OperatorError(.member, "\(error)", remedy: "try again")
@@ -152,7 +149,8 @@ package struct PrefixRestore {
             } catch {
                 guard error.code == .locked else { throw error }
                 tell("waiting for another backup to finish")
-                guard (try? await Task.sleep(for: .seconds(1))) != nil else { throw error }
+                await host.sleep(.seconds(1), nil)
+                if Task.isCancelled { throw error }
             }
         }
     }
@@ -173,7 +171,7 @@ package struct PrefixRestore {
     /// Together if that can be, otherwise each by itself.
     private func put(
         _ group: [Change],
-        _ client: EtcdClient,
+        _ client: any JobClient,
         _ outcome: inout Outcome
     ) async throws(OperatorError) {
         switch try await write(group, client) {
@@ -185,9 +183,7 @@ package struct PrefixRestore {
         }
     }
 
-    private func client() -> EtcdClient {
-        cluster.access.client(of: endpoint, group: MultiThreadedEventLoopGroup.singleton)
-    }
+    private func client() -> any JobClient { host.members(cluster).connect(to: endpoint) }
 
     /// What goes into one transaction; nil at the end.
     private func nextGroup(
@@ -224,7 +220,7 @@ package struct PrefixRestore {
 
     private func write(
         _ group: [Change],
-        _ client: EtcdClient
+        _ client: any JobClient
     ) async throws(OperatorError) -> Answer {
         var request = TxnRequest()
         for change in group {
@@ -243,12 +239,10 @@ package struct PrefixRestore {
             }
             request.success.append(operation)
         }
-        do throws(EtcdClientError) {
+        do throws(MemberError) {
             return try await client.txn(request).succeeded ? .done : .outdated
         } catch {
-            let text = "\(error.status)"
-            let limits = ["request is too large", "too many operations", "message larger than max"]
-            if limits.contains(where: { text.contains($0) }) { return .tooLarge }
+            if error.kind == .refused { return .tooLarge }
             throw OperatorError(
                 .member,
                 "some keys were not restored: \(error)",

@@ -1,8 +1,6 @@
 package import Controller
 import DiskIO
-import EtcdAdmin
 package import Machine
-import NIOPosix
 import Planning
 import StateFiles
 
@@ -27,10 +25,10 @@ package struct PresentSnapshot {
         to path: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> String {
-        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        let members = host.members(cluster)
         let source = try await BackupSource.choose(of: record, members)
         await members.close()
-        let disk = FileDisk()
+        let disk = host.disk
         let folder = Path.parent(of: path)
         let copy = try onDisk { () throws(DiskError) in
             try disk.checkRoom(for: source.dbSize, to: "save a snapshot in", folder)

@@ -1,12 +1,9 @@
 import ClusterAPI
 package import Controller
 import DiskIO
-import EtcdAdmin
 package import Machine
-import NIOPosix
 package import Planning
 import StateFiles
-import SystemClock
 
 /// Puts the keys of one declared user back, and records the result for the operator.
 package struct RewindJob {
@@ -59,11 +56,11 @@ package struct RewindJob {
         let log = record.accepted.spec.backup.continuous
         guard log.isEnabled else { return false }
         if let time = order.restore.time {
-            let age = wallNow().since(time)
+            let age = host.clocks.wallNow().since(time)
             return age + Self.skew > .zero && age < Self.recent + log.flushInterval
         }
         guard let revision = order.restore.revision, revision > uploaded ?? 0 else { return false }
-        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        let members = host.members(cluster)
         let looks = await members.look(at: record.voters.map(\.clientURL))
         await members.close()
         // If no member responds, the next attempt decides.

@@ -23,6 +23,7 @@ extension ClusterSpec.Backup.Store {
     }
 
     func open(for cluster: ClusterName) throws(OperatorError) -> any ObjectStore {
+        if let store = host.store, isThere { return store(self) }
         if let folder {
             // An empty mount point would look like an empty store.
             if let point = MountTable().missing(for: folder) {
@@ -53,6 +54,7 @@ extension ClusterSpec.Backup.Store {
 
     /// Opens the store as one of two.
     func timed(for cluster: ClusterName, timeout: Duration?) -> any ObjectStore {
+        if let store = host.store { return store(self) }
         // HTTP requests have their own timeouts, and listing a large bucket takes many of them.
         let limit = timeout ?? .seconds(folder == nil ? 3600 : 300)
         return TimedStore(place: place ?? "", timeout: limit) { () throws(StoreError) in

@@ -1,6 +1,6 @@
 import Backup
 import Controller
-import EtcdAdmin
+
 import Glibc
 import Planning
 import Synchronization
@@ -13,7 +13,7 @@ final class Throttle: Sendable {
     var isLimiting: Bool { budget.withLock { $0.isClusterBusy } }
 
     /// Samples the cluster's revision until the task is cancelled, then closes `members`.
-    func follow(_ urls: [String], through members: EtcdMembers) async {
+    func follow(_ urls: [String], through members: any Members) async {
         // Most backups are over before the first sample.
         while (try? await Task.sleep(for: .seconds(1))) != nil {
             let revisions = await members.look(at: urls).compactMap(\.probe.revision)

@@ -26,7 +26,7 @@ package struct WorkPlace: Sendable {
             }
             // Whoever only looks whether it is held holds it for a moment.
             if tries == 10 { return nil }
-            sleep(for: .milliseconds(20))
+            host.block(.milliseconds(20))
         }
     }
 

@@ -2,13 +2,10 @@ import Backup
 import ClusterAPI
 package import Controller
 import DiskIO
-import EtcdAdmin
-import EtcdClient
 import EtcdProto
 import FoundationEssentials
 import Glibc
 package import Machine
-import NIOPosix
 import Planning
 
 /// Saves every change of a cluster as it happens, until its spec says otherwise or something is in
@@ -22,13 +19,15 @@ package struct DeltaJob: Sendable {
     /// Another operator manages the cluster by now.
     private let isSuperseded: @Sendable () -> Bool
 
-    /// - Parameter state: Whose operator has begun this. It goes on without one, and with the next,
-    ///   unless the store refuses what it has: the next one's may have other credentials.
-    package init(of cluster: ClusterDirectory, in state: StateDirectory) {
+    /// The job outlives the operator that started it, unless the store refuses its uploads: the
+    /// next operator may have other credentials.
+    ///
+    /// - Parameter parent: The process ID of that operator; nil for this process's parent.
+    package init(of cluster: ClusterDirectory, in state: StateDirectory, parent: Int32? = nil) {
         self.cluster = cluster
         directory = LogDirectory(of: cluster.backups)
-        // Whoever has begun this may not have said yet that it is at work.
-        let known = [state.lastOperatorPID, getppid()]
+        // The parent may not have recorded its process ID yet.
+        let known = [state.lastOperatorPID, parent ?? getppid()]
         isSuperseded = { state.lastOperatorPID.map { !known.contains($0) } ?? false }
     }
 
@@ -61,7 +60,7 @@ package struct DeltaJob: Sendable {
         let writer = try DeltaWriter(record, cluster, directory)
         // There is no other copy of it, and no room for more.
         if writer.isCrowded, case .waits = writer.makeRoom() { throw DeltaJob.crowded }
-        let members = EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
+        let members = host.members(cluster)
         var starts = writer.starts
         var losses = 0
         while true {
@@ -76,10 +75,10 @@ package struct DeltaJob: Sendable {
                 // While they elect a leader nobody serves, and that is soon over.
                 losses += 1
                 guard error.code == .member, losses < 10 else { throw error }
-                try? await Task.sleep(for: .seconds(1))
+                await host.sleep(.seconds(1), nil)
                 continue
             }
-            let client = members.streamer(of: source.url)
+            let client = members.connect(to: source.url)
             let session = DeltaSession(
                 record,
                 cluster,
@@ -98,7 +97,7 @@ package struct DeltaJob: Sendable {
                 losses = next > starts[0] ? 0 : losses + 1
                 if losses == 10 { throw OperatorError(.member, "cannot watch any member: \(why)") }
                 starts = [next] + starts.filter { $0 > next }
-                try? await Task.sleep(for: .seconds(1))
+                await host.sleep(.seconds(1), nil)
             case .flaw(let flaw) where starts.count > 1:
                 // The newest full backup is younger.
                 starts.removeFirst()
@@ -128,8 +127,8 @@ package struct DeltaJob: Sendable {
         remedy: "fix the backup store before the cluster compacts the newer revisions"
     )
 
-    /// Nil where nobody answers.
-    private func revision(of client: EtcdClient) async -> Int64? {
+    /// Nil if the member does not respond.
+    private func revision(of client: any JobClient) async -> Int64? {
         var request = RangeRequest()
         request.key = Data([0])
         request.countOnly = true

@@ -1,14 +1,12 @@
 import Backup
 import ClusterAPI
 import Controller
-import EtcdClient
 import EtcdProto
 import FoundationEssentials
 import Machine
 import Planning
-import SystemClock
 
-/// One watch on one member, and all that is done with what it tells.
+/// One watch on one member, whose changes are cut into segments and uploaded.
 struct DeltaSession: Sendable {
     /// Why it is over.
     enum End: Sendable {
@@ -25,7 +23,7 @@ struct DeltaSession: Sendable {
     private let record: ClusterRecord
     private let cluster: ClusterDirectory
     private let writer: DeltaWriter
-    private let client: EtcdClient
+    private let client: any JobClient
     private let collector: DeltaCollector
     private let start: Int64
     private let isSuperseded: @Sendable () -> Bool
@@ -37,7 +35,7 @@ struct DeltaSession: Sendable {
         _ record: ClusterRecord,
         _ cluster: ClusterDirectory,
         _ writer: DeltaWriter,
-        _ client: EtcdClient,
+        _ client: any JobClient,
         from start: Int64,
         isSuperseded: @escaping @Sendable () -> Bool
     ) {
@@ -60,7 +58,7 @@ struct DeltaSession: Sendable {
             group.addTask { await send() }
             var end = await group.next() ?? .changed
             group.cancelAll()
-            // What could not be written down is missing, whoever has ended first.
+            // A failed write is reported even if another task ended first.
             for await other in group {
                 if case .failed = other { end = other }
             }
@@ -79,22 +77,24 @@ struct DeltaSession: Sendable {
 
     private func watch() async -> End {
         var why = "the member closed the watch"
-        do throws(EtcdClientError) {
-            var stream = try await client.watchEverything(from: start).get()
-            while let answers = try await stream.next().get() {
+        var flaw: DeltaBuilder.Flaw?
+        do throws(MemberError) {
+            try await client.watch(from: start) { responses in
                 let before = await collector.byteCount
-                if let flaw = await collector.add(answers) { return .flaw(flaw) }
-                let gained = await collector.byteCount - before
-                if gained < DeltaSession.smallBatch {
-                    try? await Task.sleep(for: DeltaSession.batchPause)
+                flaw = await collector.add(responses)
+                if flaw != nil { return false }
+                if await collector.byteCount - before < DeltaSession.smallBatch {
+                    await host.sleep(DeltaSession.batchPause, nil)
                 }
                 while await collector.byteCount > DeltaSession.mostHeld, !Task.isCancelled {
-                    try? await Task.sleep(for: .milliseconds(20))
+                    await host.sleep(.milliseconds(20), nil)
                 }
+                return true
             }
         } catch {
             why = error.description
         }
+        if let flaw { return .flaw(flaw) }
         // What was not saved is asked for again.
         return .lost(await collector.saved + 1, why)
     }
@@ -103,7 +103,7 @@ struct DeltaSession: Sendable {
     /// that is due.
     private func save() async -> End {
         let spec = record.accepted.spec.backup.continuous
-        var last = monotonicNow()
+        var last = host.clocks.monotonicNow()
         var (looked, answered) = (last, last)
         var term: UInt64 = 0
         do throws(OperatorError) {
@@ -118,20 +118,20 @@ struct DeltaSession: Sendable {
                     await collector.add(read.moment)
                     writer.remember(read.moment)
                     writer.note(read)
-                    answered = monotonicNow()
+                    answered = host.clocks.monotonicNow()
                     await waitForWatch(toReach: read.moment.revision)
                 }
                 // Without reads nothing can be saved, and all that comes would be held.
-                if monotonicNow() - answered >= .seconds(60) {
+                if host.clocks.monotonicNow() - answered >= .seconds(60) {
                     return .lost(await collector.saved + 1, "the member does not respond to reads")
                 }
                 for lease in await collector.unknownLeases {
-                    // Whoever does not answer once would hold up all that is to be saved.
+                    // A member that does not respond would delay the segment for each lease.
                     guard await ask(about: lease) else { break }
                 }
                 let size = await collector.byteCount
-                if size >= spec.flushSize.bytes || monotonicNow() - last >= spec.flushInterval {
-                    last = monotonicNow()
+                if size >= spec.flushSize.bytes || host.clocks.monotonicNow() - last >= spec.flushInterval {
+                    last = host.clocks.monotonicNow()
                     var deltas: [Delta] = []
                     while let delta = await collector.cut() { deltas.append(delta) }
                     // After all that they tell of.
@@ -146,11 +146,11 @@ struct DeltaSession: Sendable {
                     }
                     try writer.tell()
                 }
-                if monotonicNow() - looked >= .seconds(5) {
-                    looked = monotonicNow()
+                if host.clocks.monotonicNow() - looked >= .seconds(5) {
+                    looked = host.clocks.monotonicNow()
                     guard try isWanted() else { return .changed }
                 }
-                try? await Task.sleep(for: .seconds(1))
+                await host.sleep(.seconds(1), nil)
             }
             return .changed
         } catch {
@@ -163,7 +163,7 @@ struct DeltaSession: Sendable {
     private func waitForWatch(toReach revision: Int64) async {
         for _ in 0..<3 {
             if await collector.received >= revision { return }
-            try? await Task.sleep(for: DeltaSession.batchPause)
+            await host.sleep(DeltaSession.batchPause, nil)
         }
     }
 
@@ -187,7 +187,7 @@ struct DeltaSession: Sendable {
             && now.accepted.spec.paused == record.accepted.spec.paused
     }
 
-    /// Nil where nobody answers.
+    /// Nil if the member does not respond.
     ///
     /// - Parameter term: As the answer before has named it. The one of this answer may have begun
     ///   after the read, and is good for the next.
@@ -196,17 +196,17 @@ struct DeltaSession: Sendable {
         request.key = Data([0])
         request.countOnly = true
         var moment = Moment()
-        moment.begun = wallNow().milliseconds
+        moment.begun = host.clocks.wallNow().milliseconds
         guard let answer = try? await client.range(request) else { return nil }
-        moment.ended = wallNow().milliseconds
+        moment.ended = host.clocks.wallNow().milliseconds
         moment.revision = answer.header.revision
         defer { term = answer.header.raftTerm }
         return ClusterRead(moment: moment, term: term)
     }
 
-    /// False where nobody answers.
+    /// False if the member does not respond.
     private func ask(about lease: Int64) async -> Bool {
-        guard let answer = try? await client.leaseTimeToLive(lease) else { return false }
+        guard let answer = try? await client.timeToLive(of: lease) else { return false }
         var term = LeaseTerm()
         term.id = lease
         // One that has ended meanwhile ends again soon.
@@ -215,7 +215,7 @@ struct DeltaSession: Sendable {
         return true
     }
 
-    /// Has the store given what waits for it.
+    /// Uploads the queued segments.
     private func send() async -> End {
         var pause = Duration.seconds(1)
         while !Task.isCancelled {
@@ -224,16 +224,16 @@ struct DeltaSession: Sendable {
                 // A newer operator may have the credentials that the failing store needs.
                 if writer.hasFailingStore, isSuperseded() { return .changed }
                 pause = .seconds(1)
-                await bell.wait(atMost: pause)
+                await host.sleep(pause, bell)
             case .waits:
                 // The next operator may have been given what this one lacks, as new credentials.
                 // What changes while another begins can be gone by then, so that is not done for
                 // nothing.
                 if pause >= .seconds(15), isSuperseded() { return .changed }
                 pause = min(pause * 2, .seconds(15))
-                try? await Task.sleep(for: pause)
+                await host.sleep(pause, nil)
             case .superseded:
-                // Somebody has had this operator begin anew there.
+                // A user has made this operator take the store over again.
                 if cluster.backups.memory().fence != writer.fence { return .changed }
                 let what = "another operator has taken over the backups of \(cluster.name)"
                 return .failed(OperatorError(.refused, what))
@@ -241,23 +241,5 @@ struct DeltaSession: Sendable {
             if writer.isCrowded { return .crowded }
         }
         return .changed
-    }
-}
-
-extension EtcdClient {
-    /// How often users and roles have changed; 0 where that is not told, as before etcd 3.5. Nil
-    /// where nobody answers.
-    func authRevision() async -> UInt64? {
-        // There may have been an election just now.
-        for _ in 0..<2 {
-            do throws(EtcdClientError) {
-                let request = AuthStatusRequest()
-                let answer: AuthStatusResponse = try await call("Auth/AuthStatus", request)
-                return answer.authRevision
-            } catch {
-                if error.isOfUnknownCall { return 0 }
-            }
-        }
-        return nil
     }
 }

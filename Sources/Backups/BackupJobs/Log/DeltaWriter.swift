@@ -4,12 +4,10 @@ import Controller
 import DiskIO
 import EtcdProto
 import Machine
-import NIOPosix
 import Planning
 import StateFiles
 import SwiftProtobuf
 import Synchronization
-import SystemClock
 
 /// A linearizable read of a cluster's revision.
 struct ClusterRead: Sendable {
@@ -71,7 +69,7 @@ final class DeltaWriter: Sendable {
             let why = "the delta log of \(cluster.name) needs a full backup to start from"
             // The planner knows one that the store has lost since, and would try this for ever.
             var seen = directory.observation(of: record)
-            (seen.needsFull, seen.need) = (why, .random(in: 0...UInt32.max))
+            (seen.needsFull, seen.need) = (why, host.random())
             try? directory.save(seen)
             throw OperatorError(.refused, why)
         }
@@ -132,7 +130,7 @@ final class DeltaWriter: Sendable {
         state.withLock { state in
             state.seen.first = revision - 1
             state.seen.gap = "\(flaw); the delta log resumes at revision \(revision)"
-            state.seen.gapTime = wallNow()
+            state.seen.gapTime = host.clocks.wallNow()
             state.previous = DeltaObject.none
         }
     }
@@ -196,7 +194,7 @@ final class DeltaWriter: Sendable {
             return (state.sent, isFree)
         }
         if isFree {
-            NIOThreadPool.singleton.submit { [self] _ in
+            host.offload { [self] in
                 let sent = sendAll()
                 state.withLock { ($0.sent, $0.isSending) = (sent, false) }
             }
@@ -237,7 +235,7 @@ final class DeltaWriter: Sendable {
         while isCrowded {
             let sent = send()
             guard sent == .done else { return sent }
-            sleep(for: .milliseconds(200))
+            host.block(.milliseconds(200))
         }
         return .done
     }
@@ -344,7 +342,7 @@ final class DeltaWriter: Sendable {
 
     /// Nothing can be saved before there is another full backup.
     func ask(forFull reason: String) throws(OperatorError) {
-        let need = UInt32.random(in: 0...UInt32.max)
+        let need = host.random()
         state.withLock { ($0.seen.needsFull, $0.seen.need) = (reason, need) }
         try tell()
     }

@@ -70,7 +70,7 @@ extension LogObservation {
             first = full
         } else {
             needsFull = "the delta log has a gap before revision \(begin)"
-            need = .random(in: 0...UInt32.max)
+            need = host.random()
         }
     }
 }

@@ -3,7 +3,6 @@ import ClusterAPI
 import Controller
 import DiskIO
 import Planning
-import SystemClock
 
 /// Copies to each of two stores what only the other has. The caller holds the backup lock.
 struct CatchUp {
@@ -46,12 +45,12 @@ struct CatchUp {
 
     private func copy(_ backlog: Backlog, to index: Int, _ memory: inout BackupMemory) {
         guard var seen = memory.stores?[index].seen else { return }
-        let deadline = monotonicNow() + Self.timeLimit
+        let deadline = host.clocks.monotonicNow() + Self.timeLimit
         var left: [Backlog.Item] = []
         var failures: [StoreError] = []
         for item in backlog.items {
             let isHopeless = failures.count >= Self.maxFailures
-            if isHopeless || failures.last?.kind == .unavailable || monotonicNow() >= deadline {
+            if isHopeless || failures.last?.kind == .unavailable || host.clocks.monotonicNow() >= deadline {
                 left.append(item)
                 continue
             }

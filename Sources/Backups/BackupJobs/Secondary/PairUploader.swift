@@ -2,11 +2,10 @@ import Backup
 import ClusterAPI
 import Controller
 import DiskIO
-import Dispatch
+
 import Planning
 import StateFiles
 import Synchronization
-import SystemClock
 
 /// Uploads spooled segments to two stores. Each store has its own thread and backoff, so that one
 /// which hangs does not delay the other.
@@ -16,7 +15,7 @@ final class PairUploader: Sendable {
         @Sendable ([LogObservation.Upload], _ stored: DeltaObject?) throws(OperatorError) -> Void
 
     private final class Lane: Sendable {
-        let queue = DispatchQueue(label: "delta-log-upload")
+        
         let series = Mutex<BackupSeries?>(nil)
     }
 
@@ -58,9 +57,9 @@ final class PairUploader: Sendable {
         state.withLock { state in
             if state.isSuperseded { return .superseded }
             for (index, schedule) in state.schedules.enumerated()
-            where !schedule.isBusy && schedule.notBefore <= monotonicNow() {
+            where !schedule.isBusy && schedule.notBefore <= host.clocks.monotonicNow() {
                 state.schedules[index].isBusy = true
-                lanes[index].queue.async { [self] in run(index, observer) }
+                host.offload { [self] in run(index, observer) }
             }
             return state.ledger.uploads.allSatisfy { $0.failure != nil } ? .waits : .done
         }
@@ -70,16 +69,16 @@ final class PairUploader: Sendable {
         var failure: String?
         do throws(OperatorError) {
             try upload(to: index, observer)
-            try update(observer) { $0.report(nil, of: index, at: wallNow()) }
+            try update(observer) { $0.report(nil, of: index, at: host.clocks.wallNow()) }
         } catch {
             failure = error.description
             // If this cannot be saved either, the session's next save fails and ends the job.
-            try? update(observer) { $0.report(failure, of: index, at: wallNow()) }
+            try? update(observer) { $0.report(failure, of: index, at: host.clocks.wallNow()) }
         }
         state.withLock { [failure] state in
             var next = Schedule()
             if failure != nil {
-                next.notBefore = monotonicNow() + state.schedules[index].backoff
+                next.notBefore = host.clocks.monotonicNow() + state.schedules[index].backoff
                 next.backoff = min(state.schedules[index].backoff * 2, Self.maxBackoff)
             }
             state.schedules[index] = next
@@ -131,7 +130,7 @@ final class PairUploader: Sendable {
             let sealed = segment.sealed(packed, ring, of: cluster)
             try storing { () throws(StoreError) in try series.add(sealed.part, sealed.packed) }
             try update(observer, stored: segment) { ledger in
-                ledger.record(segment, in: index, at: monotonicNow())
+                ledger.record(segment, in: index, at: host.clocks.monotonicNow())
             }
         }
     }
@@ -149,7 +148,7 @@ final class PairUploader: Sendable {
                 return try directory.contains(stored)
             }
             if isSpooled { change(&state.ledger) }
-            for segment in state.ledger.release(at: monotonicNow(), wallNow()) {
+            for segment in state.ledger.release(at: host.clocks.monotonicNow(), host.clocks.wallNow()) {
                 try onDisk { () throws(DiskError) in try directory.remove(segment) }
             }
             try observer(state.ledger.uploads, stored)

@@ -37,19 +37,7 @@ struct Logins {
 }
 
 extension Members {
-    /// For members that have no users, as in the simulator.
-    package func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
-        .notRequired
-    }
-
-    /// For members that have no users, as in the simulator.
-    package func administer(
-        _ change: AuthChange,
-        as admin: Account?,
-        through url: String
-    ) async throws(MemberError) {
-        throw MemberError(.refused, "\(url) does not support authentication")
-    }
+    
 
     /// Tries each account. Without any, it still finds out whether authentication is on.
     func logins(of accounts: [Account], at url: String) async throws(MemberError) -> Logins {

@@ -66,13 +66,7 @@ package protocol Members: Sendable {
 }
 
 extension Members {
-    /// For members that have no users, as in the simulator.
-    package func requiresAuthentication(at urls: [String]) async -> Bool? { false }
-
-    /// For members that know only one version, as in the simulator.
-    package func setDowngrade(to version: String?, through url: String) async throws(MemberError) {
-        throw MemberError(.refused, "the members do not support downgrades")
-    }
+    
 
     package func hash(
         at revision: Int64,

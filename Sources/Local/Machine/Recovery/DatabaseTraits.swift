@@ -95,15 +95,3 @@ extension DatabaseTraits {
         )
     }
 }
-
-extension RecoveryTools {
-    /// For tools whose data has neither users nor a storage version, as in the simulator.
-    package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
-        DatabaseTraits()
-    }
-
-    /// For tools that know only one release, as in the simulator.
-    package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
-        true
-    }
-}

@@ -27,16 +27,7 @@ package protocol RecoveryTools: Sendable {
     ) async throws(OperatorError) -> Int64
 }
 
-extension RecoveryTools {
-    package func stage(
-        _ directory: String,
-        snapshot: String?,
-        segment: String?,
-        log: String
-    ) async throws(OperatorError) -> Int64 {
-        throw OperatorError(.refused, "these tools support no standby", at: directory)
-    }
-}
+
 
 /// A copy of a survivor's data.
 package struct SurvivorCopy: Hashable, Sendable {

@@ -56,6 +56,14 @@ package protocol SnapshotTools: Sendable {
         to revision: Int64,
         as output: String
     ) async throws(OperatorError)
+
+    /// Returns a file that lists the keys that differ between two snapshots, one per line.
+    func difference(
+        _ old: String,
+        _ new: String,
+        prefix: String,
+        asJSON: Bool
+    ) async throws(OperatorError) -> any DiskFile
 }
 
 /// Runs snapshot operations in an `etcd-member` subprocess.
@@ -96,7 +104,6 @@ package struct SnapshotReader: SnapshotTools {
         }
     }
 
-    /// Returns a file that lists the keys that differ between two snapshots, one per line.
     package func difference(
         _ old: String,
         _ new: String,

@@ -1,0 +1,114 @@
+import ClusterAPI
+package import Controller
+package import EtcdAdmin
+import EtcdClient
+package import EtcdProto
+
+/// A cluster's members, as backup jobs reach them.
+package protocol JobMembers: Members {
+    /// Like `look`, and waits for a member that is slow to accept a login.
+    func lookPatiently(at urls: [String]) async -> [MemberLook]
+
+    /// A connection of its own, so that a long stream delays no probe.
+    func connect(to url: String) -> any JobClient
+}
+
+/// The requests of backup jobs to one member.
+package protocol JobClient: Sendable {
+    /// Passes on each piece with the number of bytes still to come, until `receive` returns false.
+    func readSnapshot(_ receive: ([UInt8], _ left: Int64) async -> Bool) async throws(MemberError)
+
+    /// Watches all keys, until `receive` returns false or the member closes the watch.
+    func watch(
+        from revision: Int64,
+        _ receive: ([WatchResponse]) async -> Bool
+    ) async throws(MemberError)
+
+    func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse
+
+    /// Fails with `.refused` if the request is larger than the member accepts.
+    func txn(_ request: TxnRequest) async throws(MemberError) -> TxnResponse
+
+    func timeToLive(of lease: Int64) async throws(MemberError) -> LeaseTimeToLiveResponse
+
+    /// How often users and roles have changed; 0 before etcd 3.5. Nil without a response.
+    func authRevision() async -> UInt64?
+
+    func close() async
+}
+
+extension EtcdMembers: JobMembers {
+    package func connect(to url: String) -> any JobClient { Connection(client: streamer(of: url)) }
+}
+
+private struct Connection: JobClient {
+    let client: EtcdClient
+
+    func readSnapshot(_ receive: ([UInt8], Int64) async -> Bool) async throws(MemberError) {
+        do throws(EtcdClientError) {
+            var stream = try await client.snapshot(timeout: .hours(6)).get()
+            while let piece = try await stream.next().get() {
+                guard await receive(piece.bytes, Int64(piece.left)) else { return }
+            }
+        } catch {
+            throw MemberError(.unclear, error.description)
+        }
+    }
+
+    func watch(
+        from revision: Int64,
+        _ receive: ([WatchResponse]) async -> Bool
+    ) async throws(MemberError) {
+        do throws(EtcdClientError) {
+            var stream = try await client.watchEverything(from: revision).get()
+            while let responses = try await stream.next().get() {
+                guard await receive(responses) else { return }
+            }
+        } catch {
+            throw MemberError(.unclear, error.description)
+        }
+    }
+
+    func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse {
+        do throws(EtcdClientError) {
+            return try await client.range(request)
+        } catch {
+            throw MemberError(.unclear, error.description)
+        }
+    }
+
+    func txn(_ request: TxnRequest) async throws(MemberError) -> TxnResponse {
+        do throws(EtcdClientError) {
+            return try await client.txn(request)
+        } catch {
+            let text = "\(error.status)"
+            let limits = ["request is too large", "too many operations", "message larger than max"]
+            let isTooLarge = limits.contains { text.contains($0) }
+            throw MemberError(isTooLarge ? .refused : .unclear, error.description)
+        }
+    }
+
+    func timeToLive(of lease: Int64) async throws(MemberError) -> LeaseTimeToLiveResponse {
+        do throws(EtcdClientError) {
+            return try await client.leaseTimeToLive(lease)
+        } catch {
+            throw MemberError(.unclear, error.description)
+        }
+    }
+
+    func authRevision() async -> UInt64? {
+        // There may have been an election just now.
+        for _ in 0..<2 {
+            do throws(EtcdClientError) {
+                let request = AuthStatusRequest()
+                let response: AuthStatusResponse = try await client.call("Auth/AuthStatus", request)
+                return response.authRevision
+            } catch {
+                if error.isOfUnknownCall { return 0 }
+            }
+        }
+        return nil
+    }
+
+    func close() async { await client.close() }
+}
