@@ -2688,6 +2688,16 @@ spec:
                   managed:
                     type: boolean
                     description: Whether the operator controls it, because spec.auth.enabled is set.
+              replacement:
+                type: object
+                description: The current request to replace a member.
+                properties:
+                  request:
+                    type: string
+                    description: The request, which names a member ID.
+                  refusal:
+                    type: string
+                    description: Why the request was refused, if it was.
               adoption:
                 type: object
                 description: Progress of spec.adopt on Kubernetes.

@@ -143,6 +143,7 @@ import Testing
         (standby.backup, standby.revision, standby.lagSeconds) = ("full-1", 7, 3)
         (standby.time, standby.synced) = (Timestamp(seconds: 1), Timestamp(seconds: 2))
         status.standby = standby
+        status.replacement = ReplacementStatus(request: "a1/1", refusal: "r")
         status.adoption = AdoptionStatus(statefulSet: "etcd", stage: .complete, nextSteps: ["n"])
         status.selector = "a=b"
         status.serviceURL = "http://a.b.svc:2379"

@@ -103,6 +103,17 @@ final class Workshop: Sendable {
 
 @Suite struct ClusterWorkerTests {
     @Test(.timeLimit(.minutes(1)))
+    func `a replacement that the gate refuses fails with its reason`() async throws {
+        let shop = try Workshop()
+        try await shop.bringUp()
+        let id = try #require(try shop.cluster.record()?.members[1].id)
+        let answers = try await shop.order(.replace(id))
+        #expect(answers[0]?.code == .refused)
+        #expect(answers[0]?.what.hasPrefix("cannot replace orders-1: ") == true)
+        #expect(try shop.cluster.record()?.members[1].departure == nil)
+    }
+
+    @Test(.timeLimit(.minutes(1)))
     func `an order that is refused takes nothing from one that is given with it`() async throws {
         let shop = try Workshop()
         try await shop.bringUp()

@@ -15,7 +15,11 @@ import Testing
         let count = environment("KUBERNETES_SEEDS") ?? "20"
         let summary = try await expectNoViolation(["--first", "1", "--seeds", count])
         guard summary.seeds >= 20 else { return }
-        for counter in ["stepBootstrapped", "stepMemberPromoted", "stepRolledOut", "podEvicted"] {
+        let counters = [
+            "stepBootstrapped", "stepMemberPromoted", "stepRolledOut", "podEvicted",
+            "replacementGranted", "replacementRefused",
+        ]
+        for counter in counters {
             let reached: Int = summary.occasions[counter] ?? 0
             #expect(reached > 0, "\(counter)")
         }

@@ -2,15 +2,48 @@ import ClusterAPI
 package import Planning
 
 /// A user's command for one cluster, independent of its spec.
-package enum ClusterCommand: String, Hashable, Sendable, Codable {
+package enum ClusterCommand: RawRepresentable, Hashable, Sendable, Codable {
     case down
     case up
     case delete
+    case replace(EtcdMemberID)
+
+    package init?(rawValue: String) {
+        switch rawValue {
+        case "down": self = .down
+        case "up": self = .up
+        case "delete": self = .delete
+        default:
+            let words = rawValue.split(separator: " ")
+            guard words.count == 2, words[0] == "replace" else { return nil }
+            self = .replace(EtcdMemberID(stringLiteral: String(words[1])))
+        }
+    }
+
+    package var rawValue: String {
+        switch self {
+        case .down: "down"
+        case .up: "up"
+        case .delete: "delete"
+        case .replace(let id): "replace \(id)"
+        }
+    }
+
+    /// Nil for a command that the planner judges, and that is not saved.
+    fileprivate var desired: ClusterRecord.Desired? {
+        switch self {
+        case .down: .down
+        case .up: .up
+        case .delete: .deleted
+        case .replace: nil
+        }
+    }
 }
 
 extension ClusterRecord {
     /// Applies a command. No command cancels a deletion; only declaring the cluster again does.
     package mutating func order(_ command: ClusterCommand) throws(OperatorError) {
+        guard let wanted = command.desired else { return }
         if desired == .deleted, command != .delete {
             throw OperatorError(
                 .refused,
@@ -33,10 +66,6 @@ extension ClusterRecord {
                     + "(`etcd-operator rollout status \(cluster.argument)`)"
             )
         }
-        switch command {
-        case .down: want(.down)
-        case .up: want(.up)
-        case .delete: want(.deleted)
-        }
+        want(wanted)
     }
 }

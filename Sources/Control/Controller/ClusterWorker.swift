@@ -211,6 +211,12 @@ package actor ClusterWorker {
         seen.outOfReach = spec.readError
         seen.backupRequests = spec.backupRequests.map(\.metadata.name)
         seen.users = spec.users
+        seen.replacement = commands.replacement
+        if let request = spec.replacementRequest {
+            // A request that was refused must not be granted later, when the user has moved on.
+            let last = statusWriter.last?.replacement
+            seen.replacement = last?.request == request ? last : ReplacementStatus(request: request)
+        }
         seen.runningStep = backgroundStep?.step
         
         // First, because the probes need the operator's certificate.

@@ -18,6 +18,14 @@ struct CommandQueue {
 
     var firstUnsaved: ClusterCommand? { unsaved.first?.command }
 
+    /// The oldest request to replace a member. Later ones wait for its response.
+    var replacement: ReplacementStatus? {
+        for case .replace(let id) in saved.map({ $0.command }) {
+            return ReplacementStatus(request: id.description)
+        }
+        return nil
+    }
+
     mutating func add(_ command: ClusterCommand, _ caller: CheckedContinuation<Response, Never>) {
         unsaved.append(Request(command: command, caller: caller))
     }
@@ -79,6 +87,11 @@ struct CommandQueue {
         guard case .read(let known) = record else { return nil }
         switch command {
         case .up: return .success(())
+        case .replace(let id):
+            if known.hasRemoved(id) { return .success(()) }
+            guard plan.replacement?.request == id.description, let why = plan.replacement?.refusal
+            else { return nil }
+            return .failure(OperatorError(.refused, why))
         case .down where known.desired != .down, .delete where known.desired != .deleted:
             let other = "superseded by a later command: \(Step.setDesiredState(known.desired))"
             return .failure(OperatorError(.refused, other))

@@ -1,3 +1,5 @@
+package import ClusterAPI
+
 /// What to do next about one cluster, why, and what it is waiting for.
 package struct Plan: Hashable, Sendable {
     /// To be persisted before any step. The plan already assumes them.
@@ -8,6 +10,8 @@ package struct Plan: Hashable, Sendable {
     package var jobs: [BackgroundJob] = []
     /// No restore needs the fetched snapshot any more.
     package var dropsFetchedSnapshot = false
+    /// The observed request, with the reason if it is refused.
+    package var replacement: ReplacementStatus?
     package var reason: String
     /// For steps that have a reason of their own.
     package var reasons: [Step: String] = [:]

@@ -35,6 +35,7 @@ package struct Planner {
         { $0.judgeCorruption(&$1) },
         { $0.removeMarkedMembers(&$1) },
         { $0.replaceFailedMembers($1) },
+        { $0.replaceRequestedMember($1) },
         { $0.restartUnresponsiveMembers(&$1) },
         { $0.awaitCorruptionVerdict($1) },
         { cluster, _ in cluster.purgeTrash() },
@@ -64,6 +65,7 @@ package struct Planner {
         var findings = Findings()
         guard case .read(var record) = seen.record else {
             var plan = distrust(seen, &findings) ?? create(seen, &findings)
+            plan.replacement = seen.replacement
             plan.notes = findings.notes
             return plan
         }
@@ -71,6 +73,8 @@ package struct Planner {
         record.apply(facts)
         let cluster = ClusterView(record, seen)
         var plan = distrust(seen, &findings) ?? choose(cluster, &findings)
+        let response = cluster.respondToReplacement(beside: plan, &findings)
+        plan.replacement = response
         plan.notes = findings.notes
         plan.facts = facts
         plan.jobs = cluster.backupJobs(beside: plan.steps)

@@ -83,6 +83,7 @@ package struct ResourceSpecs: SpecProvider {
         // A new work PVC may not know of a request that was fulfilled, and would repeat it.
         spec.backupRequests = backupRequests().filter { $0.status?.phase != .taken }
         spec.users = users()
+        spec.replacementRequest = resource()?.annotations[ReplacementStatus.annotation]
         return spec
     }
 

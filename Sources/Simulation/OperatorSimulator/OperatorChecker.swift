@@ -145,6 +145,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         // Those of somebody else's that serve still need ours.
         let adopts = if case .read(let record) = seen.record { record.isAdopting } else { false }
         isHibernating = seen.spec.replicas == 0 && !adopts
+        if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
         if plan.phase == .paused { world.stage.count(.passPaused) }
         if plan.phase == .hibernated { world.stage.count(.passHibernated) }
         if case .read(let record) = seen.record { ordinals.next = record.nextOrdinal }
@@ -238,9 +239,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             // Some are started with what was rolled out before.
             record.member(next.name).map({ !record.isLaunchedOtherwise($0) }) ?? true
         else { return }
-        // Who left because fewer were wanted had not failed often enough to tell.
+        // A member that was scaled down, or that a user removed, had not failed often enough.
         let isForgotten = record.departed.contains { departed in
-            departed.member == victims[generation]?.name && departed.cause == .scaledDown
+            departed.member == victims[generation]?.name
+                && (departed.cause == .scaledDown || departed.cause == .removed)
         }
         guard let first = victims[generation], !isForgotten else {
             return victims[generation] = (next.name, joins: !isTaken)

@@ -180,6 +180,9 @@ final class OperatorMischief {
         case .order:
             isDown.toggle()
             world.order(isDown ? .down : .up)
+        case .replacement:
+            let ids: [EtcdMemberID] = (world.record?.members ?? []).compactMap { $0.id }
+            return !ids.isEmpty && world.requestReplacement(of: generator.pick(ids))
         case .swap: return swap(&generator)
         case .deletion: return delete(&generator)
         case .restore: return restore(&generator)

@@ -338,6 +338,21 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         run?.ring()
     }
 
+    /// Unlike `order`, this promises the checker nothing about the desired state.
+    func requestReplacement(of id: EtcdMemberID) -> Bool {
+        guard let worker = run?.worker else { return false }
+        _ = Task(executorPreference: stagehand) { [self] in
+            do throws(OperatorError) {
+                try await worker.perform(.replace(id))
+                note(.answer, "member \(id) was removed on request")
+            } catch {
+                note(.answer, "the replacement of member \(id) failed: \(error)")
+            }
+        }
+        run?.ring()
+        return true
+    }
+
     /// What the record says now, whoever can read it.
     var record: ClusterRecord? {
         lastRecord.value(in: try? disk.read(root + "/cluster.json")) { bytes in

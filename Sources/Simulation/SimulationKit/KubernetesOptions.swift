@@ -84,7 +84,10 @@ extension Options {
         kubernetes.hasLocalVolumes = generator.chance(0.5)
         kubernetes.mayLoseAllData = generator.chance(0.1)
         faults = FaultRates()
-        for fault in Fault.ofKubernetes {
+        // From a generator of its own, so that the later draws stay as they were.
+        var requests = seed.generator(for: 8)
+        if requests.chance(0.35) { faults[.replacement] = requests.pick([20_000, 60_000]) }
+        for fault in Fault.ofKubernetes where fault != .replacement {
             let isOn = generator.chance(0.35)
             let interval = generator.pick([20_000, 60_000, 120_000])
             if isOn { faults[fault] = interval }

@@ -1,7 +1,7 @@
 /// What the operator last saw and intends, for people and scripts.
 ///
-/// Nothing that members notice is decided from it, only whether an edit of the spec is refused, and
-/// that again in each pass: a status may be lost or out of date without any harm.
+/// It only decides whether a spec edit is refused, and that a refused replacement stays refused.
+/// So a status may be lost or out of date without endangering the cluster.
 package struct ClusterStatus: Hashable, Sendable, Codable {
     /// One word for people (`Running`, `Bootstrapping`, ...); programs read the conditions.
     package var phase: String
@@ -51,6 +51,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var adoption: AdoptionStatus?
     /// Nil unless the cluster is a standby.
     package var standby: StandbyStatus?
+    /// Nil unless a user is asking to replace a member.
+    package var replacement: ReplacementStatus?
 
     package init(
         phase: String = "Pending",

@@ -2,7 +2,7 @@ extension EtcdCluster {
     /// What the operator reports of a cluster, group by group.
     static let statusFields: [StatusField] = [
         overview, conditions, members, work, DataLossStatus.fields, TLSStatus.fields,
-        AuthStatus.fields, AdoptionStatus.fields, StandbyStatus.fields,
+        AuthStatus.fields, ReplacementStatus.fields, AdoptionStatus.fields, StandbyStatus.fields,
         restore(StatusField("status.restore", .object, "Status of the most recent spec.restore.")),
         restore(
             StatusField(

@@ -33,6 +33,8 @@ package struct DeclaredSpec: Sendable {
     package var readError: String?
     package var warnings: [String] = []
     package var backupRequests: [EtcdBackup] = []
+    /// As `ReplacementStatus.request`; nil where replacements arrive as commands.
+    package var replacementRequest: String?
     package var users = DeclaredUsers()
 
     package init(_ cluster: EtcdCluster, source: String, resolve: @escaping Resolver) {

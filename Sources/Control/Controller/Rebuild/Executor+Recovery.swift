@@ -99,8 +99,7 @@ extension Executor {
             record.deferSalvageIfPossible(seen)
             record.takeIdentity(of: seen.seedBuild)
         }
-        let cause = record.member(name)?.departure?.cause
-        let isSuspect = cause == .dataDiffers || cause == .removed
+        let isSuspect = record.member(name)?.departure?.isSuspect == true
         let warning = isSuspect ? "; its data is suspect, but no other member survived" : ""
         return .changed(
             from: seen.members.map { "\($0.name): \($0.directory)" }.joined(separator: ", "),

@@ -30,7 +30,8 @@ struct DataCheck {
             (action, member, copies) = ("promoting \(name)", name, true)
             notBefore = max(copied, recent)
         case .markForRemoval(let name, let departure):
-            guard [.scaledDown, .unhealthy].contains(departure.cause),
+            let isRequested = departure.isRequested == true
+            guard isRequested || [.scaledDown, .unhealthy].contains(departure.cause),
                 cluster.record.member(name)?.isVoter == true
             else { return nil }
             (action, member, copies, notBefore) = ("removing \(name)", name, false, recent)

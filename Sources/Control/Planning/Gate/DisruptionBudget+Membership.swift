@@ -48,6 +48,8 @@ extension DisruptionBudget {
 
     /// Marking stops nothing by itself, but it commits the operator to the removal.
     func refusal(toMark member: MemberView, _ departure: Departure) -> Verdict? {
+        // `respondToReplacement` reports the refusal.
+        if departure.isRequested == true { return require(requestBlocker(member) == nil) }
         let blocker: (reason: Reason, text: String)?
         switch departure.cause {
         // It is already off the list, and would count as a voter until this is recorded.
@@ -64,6 +66,42 @@ extension DisruptionBudget {
             blocker = replacementBlocker(member, departure.cause)
         }
         return blocker.map { hold(member, $0.reason, "\(departure.why); \($0.text)") }
+    }
+
+    /// Why a user may not have this member replaced now. The rate limits of healing do not apply.
+    func requestBlocker(_ member: MemberView) -> String? {
+        let voters = cluster.voters
+        if member.owner == .adopted {
+            return "it is an original member, which the adoption removes"
+        }
+        guard cluster.record.phase == .bootstrapped else { return "the cluster is bootstrapping" }
+        guard voters.hasQuorum else { return "the cluster has no quorum" }
+        if let earlier = removal(before: member) { return "\(earlier.name) must be removed first" }
+        if isOnlyManagedVoter(member) { return "it is the only voter; scale up first" }
+        guard voters.canRemove(member.id) else {
+            return "the other voters would have no quorum: \(voters.summary)"
+        }
+        if isVoterReturning(besides: member) { return "another voter is restarting" }
+        guard voters.isHealthy(member.id) else { return findings.undecided }
+        // Like a rollout, this is optional, and needs a cluster with nothing else wrong.
+        let problem: String? = findings.notes.first { $0.weight != .advice }?.message
+        if let why = problem ?? rolloutBlocker.map({ "wait \($0)" }) {
+            return "the cluster is not Ready: \(why)"
+        }
+        return cluster.spaceShortage(replacing: member.name)
+    }
+
+    /// One removal at a time, unless the earlier one cannot finish until this member is gone.
+    private func removal(before member: MemberView) -> MemberView? {
+        let isDown = member.id != nil && !cluster.voters.isHealthy(member.id)
+        return cluster.leaving.first { other in
+            !isDown || other.departure?.isFinal != true || cluster.voters.canRemove(other.id)
+        }
+    }
+
+    /// With only unmanaged voters left, no managed member could join again.
+    private func isOnlyManagedVoter(_ member: MemberView) -> Bool {
+        !cluster.members.contains { $0.lifecycle == .voter && $0.name != member.name }
     }
 
     private var learnerLimit: (reason: Reason, text: String)? {
@@ -85,19 +123,16 @@ extension DisruptionBudget {
         if cause == .unhealthy, cluster.seen.certificateExpiry != nil {
             return held("not replacing it while a certificate is expired")
         }
-        // One removal at a time, unless the earlier one cannot finish until this member is gone.
-        let isDown = member.id != nil && !voters.isHealthy(member.id)
-        let earlier = cluster.leaving.first { other in
-            !isDown || other.departure?.isFinal != true || voters.canRemove(other.id)
+        if let earlier = removal(before: member) {
+            return held("\(earlier.name) must be removed first")
         }
-        if let earlier { return held("\(earlier.name) must be removed first") }
         guard voters.contains(member.id) else { return learnerLimit }
         guard voters.canRemove(member.id) else {
             return held("removing it would lose quorum: \(voters.summary)")
         }
-        // With only unmanaged voters left, no managed member could join again.
-        guard cluster.members.contains(where: { $0.lifecycle == .voter && $0.name != member.name })
-        else { return held("not replacing it: it is the only voter that this operator manages") }
+        if isOnlyManagedVoter(member) {
+            return held("not replacing it: it is the only voter that this operator manages")
+        }
         // A member without data serves no client, so its removal disrupts nothing.
         if cause == .unhealthy, isVoterReturning(besides: member) {
             return held("waiting for another voter to become healthy before replacing it")

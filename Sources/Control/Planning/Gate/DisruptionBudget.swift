@@ -188,7 +188,7 @@ struct DisruptionBudget {
         .refused(Note(.underway, .rolloutHeld, "\(cluster.rolloutProgress); waiting \(blocker)"))
     }
 
-    private var rolloutBlocker: String? {
+    var rolloutBlocker: String? {
         if let edit = cluster.editAwaitingBackup { return "for a backup because \(edit) changed" }
         let target = cluster.record.rollout?.target ?? cluster.record.applied
         if cluster.lackOfCertificates(for: target.spec) != nil { return "for usable certificates" }

@@ -14,6 +14,59 @@ extension ClusterView {
         }
     }
 
+    /// Marks the member that a user asked to replace.
+    func replaceRequestedMember(_ findings: Findings) -> [Proposal] {
+        guard let id = requestedID, let member = staying.first(where: { $0.id == id })
+        else { return [] }
+        let why = "a user asked to replace \(member.name)"
+        var departure = Departure(
+            findings.losses[member.name]?.cause ?? .removed,
+            why,
+            at: seen.now.wall
+        )
+        departure.isRequested = true
+        return [.act(.markForRemoval(member: member.name, departure), because: why)]
+    }
+
+    /// The user is waiting, so a request is judged even if an earlier rule made the plan.
+    func respondToReplacement(beside plan: Plan, _ findings: inout Findings) -> ReplacementStatus? {
+        guard var response = seen.replacement, let id = requestedID, !record.hasRemoved(id)
+        else { return seen.replacement }
+        let member = members.first { $0.id == id }
+        guard let why = refusal(toReplace: member, beside: plan, findings) else { return response }
+        let message = "cannot replace \(member?.name ?? "member \(id)"): \(why)"
+        findings.note(.advice, .replacementRefused, message)
+        response.refusal = message
+        return response
+    }
+
+    /// The member of a request that has not been refused.
+    private var requestedID: EtcdMemberID? {
+        guard let replacement = seen.replacement, replacement.refusal == nil else { return nil }
+        let id = replacement.request.prefix(while: { $0 != "/" })
+        return EtcdMemberID(stringLiteral: String(id))
+    }
+
+    /// Nil if the member is being replaced, or the request only has to wait its turn.
+    private func refusal(
+        toReplace member: MemberView?,
+        beside plan: Plan,
+        _ findings: Findings
+    ) -> String? {
+        guard let member else { return "the cluster has no such member" }
+        if let departure = member.departure {
+            return departure.isFinal ? nil : "it is already being removed: \(departure.why)"
+        }
+        for case .markForRemoval(let name, _) in plan.steps where name == member.name { return nil }
+        // A plan that is blocked, by a pause for example, would keep the request waiting forever.
+        let blocker: String? = plan.blockedBy == nil ? nil : plan.reason
+        guard !spec.paused, let proposal = replaceRequestedMember(findings).first
+        else { return blocker }
+        let gate = DisruptionBudget(self, findings)
+        if case .awaitingData(let note) = gate.verdict(on: proposal) { return note.message }
+        return gate.requestBlocker(member) ?? blocker
+    }
+
     private func failure(of member: MemberView, _ findings: Findings) -> Departure? {
         let (name, now) = (member.name, seen.now.wall)
         if let loss = findings.losses[name] { return Departure(loss.cause, loss.why, at: now) }

@@ -64,6 +64,8 @@ package struct Observation: Hashable, Sendable {
     package var backupsAbsence: Absence?
     /// The names of the `EtcdBackup` resources declared for this cluster.
     package var backupRequests: [String] = []
+    /// A user's request to replace a member, with its refusal if it has one already.
+    package var replacement: ReplacementStatus?
     /// Warnings about the declared spec. They are only reported, and never affect the plan.
     package var specWarnings: [String] = []
     /// The progress of fetching a restore's snapshot; nil if no fetch is running.

@@ -11,7 +11,7 @@ package struct Departure: Hashable, Sendable, Codable {
         case dataDiffers
         /// It has not served for too long.
         case unhealthy
-        /// It was removed from the member list outside the operator.
+        /// A user removed it from the member list, or asked the operator to.
         case removed
         /// As a learner it made no progress.
         case fellBehind
@@ -26,6 +26,9 @@ package struct Departure: Hashable, Sendable, Codable {
     package var at: Timestamp
     /// When it was removed from the member list; nil while it may still be listed.
     package var unlistedAt: Timestamp?
+    /// True if a user asked for the replacement, and otherwise nil. It is not a cause, because
+    /// agents of earlier releases could not decode a new one.
+    package var isRequested: Bool?
 
     package init(_ cause: Cause, _ why: String, at: Timestamp, unlistedAt: Timestamp? = nil) {
         self.cause = cause
@@ -36,6 +39,11 @@ package struct Departure: Hashable, Sendable, Codable {
 
     /// The member is being replaced. It is started again only if a quorum needs it.
     package var isFinal: Bool { cause.isFinal }
+
+    /// The member's data has diverged, or may have after a removal outside the operator.
+    package var isSuspect: Bool {
+        cause == .dataDiffers || cause == .removed && isRequested != true
+    }
 }
 
 /// A removed member.
@@ -74,8 +82,7 @@ extension ClusterRecord {
     private static let secondsBetweenReplacements: Int64 = 3600
 
     /// The last voter replaced within the past hour. While there is one, no other voter is replaced
-    /// (safety rule 15). A removal outside the operator does not count, since the operator did not
-    /// decide it.
+    /// (safety rule 15). A removal that a user decided does not count.
     package func recentVoterReplacement(at now: Timestamp) -> Departed? {
         recentReplacements(at: now).last { $0.wasVoter && $0.cause != .removed }
     }
@@ -88,6 +95,12 @@ extension ClusterRecord {
             return departed.cause != .scaledDown
                 && (0..<ClusterRecord.secondsBetweenReplacements).contains(seconds)
         }
+    }
+
+    /// The member with this ID was one of this cluster's, and is off the member list.
+    package func hasRemoved(_ id: EtcdMemberID) -> Bool {
+        departed.contains { $0.id == id }
+            || members.contains { $0.id == id && $0.departure?.unlistedAt != nil }
     }
 
     /// A member is marked for replacement, or a replacement does not vote yet.

@@ -129,6 +129,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case recoveryCancelled = "RecoveryCancelled"
     case refused = "Refused"
     case replacementHeld = "ReplacementHeld"
+    case replacementRefused = "ReplacementRefused"
     case replacing = "Replacing"
     case restoreBegun = "RestoreBegun"
     case restoreDropped = "RestoreDropped"

@@ -28,6 +28,7 @@ package func status(
     }
     status.standby = StandbyView(seen)?.status
     status.setConditions(seen, plan, failure)
+    status.replacement = plan.replacement
     status.backup = seen.backupStatus
     status.restore = seen.restoreStatus
     status.restores = seen.restoreHistory

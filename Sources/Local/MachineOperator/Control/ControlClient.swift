@@ -5,7 +5,7 @@ import Glibc
 package import Machine
 import NIOCore
 import NIOPosix
-import Planning
+package import Planning
 import StateFiles
 import SystemClock
 
@@ -42,6 +42,11 @@ package struct ControlClient: Sendable {
     /// Stops the members and moves everything to the trash.
     package func delete(_ name: ClusterName) async throws(OperatorError) {
         try await perform(.delete, name)
+    }
+
+    /// Asks the operator to replace a member; returns when that is off the member list.
+    package func replace(_ id: EtcdMemberID, in name: ClusterName) async throws(OperatorError) {
+        try await perform(.replace(id), name)
     }
 
     private func perform(_ command: ClusterCommand, _ name: ClusterName) async throws(OperatorError)
@@ -173,6 +178,14 @@ package struct ControlClient: Sendable {
                     + "declares it",
                 at: directory.root,
                 remedy: "start one with `etcd-operator run`, then delete again"
+            )
+        }
+        if case .replace = command {
+            throw OperatorError(
+                .notRunning,
+                "cannot replace a member of \(name): a running operator must check that it is safe",
+                at: directory.root,
+                remedy: "start one with `etcd-operator run`, then try again"
             )
         }
         let before = record.desired

@@ -1,13 +1,20 @@
 import ArgumentParser
 import ClusterAPI
 import Machine
+import MachineOperator
 
 struct Replace: AsyncParsableCommand {
     static let configuration = MemberArgument.replaceHelp(program: "etcd-operator")
 
     @OptionGroup var member: LocalMember
 
-    func run() async throws { try await member.control { try await $0.replace() } }
+    func run() async throws {
+        let directory = try member.state.open()
+        let cluster = try directory.resource(member.namespace.name(member.target.names.cluster))
+        let client = ControlClient(directory, waiting: Terminal.tellWaiting)
+        try await client.replace(try member.target.id(in: cluster), in: cluster.name)
+        member.target.reportRemoval()
+    }
 }
 
 struct MoveLeader: AsyncParsableCommand {

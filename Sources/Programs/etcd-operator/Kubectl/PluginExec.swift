@@ -129,25 +129,6 @@ struct PluginCredentials: ParsableCommand {
     }
 }
 
-struct PluginReplace: AsyncParsableCommand {
-    static let configuration = MemberArgument.replaceHelp(program: "kubectl etcd-operator")
-
-    @OptionGroup var member: ServedMember
-
-    func run() async throws {
-        try await member.control { try await $0.replace() }
-        // Until the operator has noticed, `rollout status` would report that all is done.
-        let (cluster, name) = member.target.names
-        for _ in 0..<20 {
-            let status = try ServedCluster([cluster], member.kubectl).status()
-            let isListed = status?.members.contains { $0.name == name } == true
-            guard isListed, status?.condition(.ready)?.status == .true else { return }
-            try await Task.sleep(for: .milliseconds(500))
-        }
-        Terminal.standardError.write("warning: the operator has not noticed yet; is it running?\n")
-    }
-}
-
 struct PluginMoveLeader: AsyncParsableCommand {
     static let configuration = MemberArgument.moveLeaderHelp(program: "kubectl etcd-operator")
 

@@ -1,4 +1,6 @@
 import ArgumentParser
+import ClusterAPI
+import Planning
 
 /// The member that `replace` and `move-leader` are about, and their help.
 struct MemberArgument: ParsableArguments {
@@ -22,14 +24,27 @@ struct MemberArgument: ParsableArguments {
         return (isQualified ? parts[0] : String(name[..<dash]), name)
     }
 
+    /// The member's ID, which no later member has.
+    func id(in cluster: EtcdCluster) throws -> EtcdMemberID {
+        guard let id = try cluster.member(named: names.member).id else {
+            throw CommandFailure(.unsafe, "\(names.member) has not joined the cluster yet")
+        }
+        return EtcdMemberID(stringLiteral: id)
+    }
+
+    func reportRemoval() {
+        let outcome = "removed; the operator keeps its data and adds a new member"
+        Terminal.standardOutput.write("\(names.member) \(outcome)\n")
+    }
+
     static func replaceHelp(program: String) -> CommandConfiguration {
         CommandConfiguration(
             commandName: "replace",
             abstract: "Replace one member with a new one.",
             discussion: """
-                Removes the member from the cluster and returns. The operator then moves its data \
-                to the trash and adds a member with a new name and volume; wait for that with \
-                `rollout status`. A leader hands over its leadership first.
+                Asks the operator to remove the member, and returns when it has. A leader hands \
+                over its leadership first. The operator then moves the data to the trash and adds \
+                a member with a new name and volume; wait for that with `rollout status`.
 
                 A healthy member is replaced only while the cluster is Ready. The only voter is \
                 never replaced.

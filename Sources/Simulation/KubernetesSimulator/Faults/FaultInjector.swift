@@ -72,6 +72,10 @@ final class FaultInjector {
             world.podQuota = world.store.all(.pods).count
             world.note(.fault, "a quota allows \(world.podQuota) Pods")
             world.faultEnds[fault] = world.stage.now + seconds(30...200, &generator)
+        case .replacement:
+            let ids: [EtcdMemberID] = (world.record?.members ?? []).compactMap { $0.id }
+            if ids.isEmpty { return false }
+            user.requestReplacement(of: generator.pick(ids))
         case .restore:
             if user.restore != nil, generator.chance(0.25) { return user.withdrawRestore() }
             return user.requestRestore()

@@ -82,6 +82,15 @@ final class SimulatedUser {
         return true
     }
 
+    /// Leaves the annotation in place afterwards, as an interrupted plugin does.
+    func requestReplacement(of id: EtcdMemberID) {
+        world.note(.fault, "the user asks to replace member \(id)")
+        let request = Object.string("\(id)/\(world.stage.now)")
+        world.store.edit(.etcdClusters, KubernetesWorld.cluster.name) { object in
+            object["metadata", "annotations", ReplacementStatus.annotation] = request
+        }
+    }
+
     /// Called once a minute.
     func attend() {
         if world.isActive(.apiOutage) { return }

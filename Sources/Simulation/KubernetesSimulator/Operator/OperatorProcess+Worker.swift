@@ -95,6 +95,7 @@ extension OperatorProcess {
         var plan = Planning.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
         plan.jobs.removeAll { $0.kind != .fetching }
         if !isDead { world.checker.operatorPlanned(plan) }
+        if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
         trace(plan)
         return plan
     }

@@ -139,17 +139,24 @@ package enum Fault: String, CaseIterable, Sendable {
     /// A ResourceQuota allows no more Pods than there are.
     case podQuota
 
+    // What happens in both worlds of the operator.
+
+    /// A user asks the operator to replace a member.
+    case replacement
+
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
-    package static let ofOperators = Array(
-        allCases.dropFirst(ofMembers.count).prefix { $0 != .staleCache }
-    )
+    package static let ofOperators: [Fault] = {
+        let own = Fault.allCases.dropFirst(Fault.ofMembers.count).prefix { $0 != .staleCache }
+        return Array(own) + [.replacement]
+    }()
     package static let ofKubernetes: [Fault] = {
         let shared: [Fault] = [
             .operatorKill, .operatorCrash, .memberKill, .wipe, .lostAnswer, .clockJump, .edit,
             .settings,
         ]
-        return shared + Array(Fault.allCases.drop { $0 != .staleCache }) + [.restore]
+        let own = Fault.allCases.drop { $0 != .staleCache }.prefix { $0 != .replacement }
+        return shared + Array(own) + [.restore, .replacement]
     }()
 
     package var position: Int {

@@ -112,6 +112,9 @@ package enum Occasion: String, CaseIterable, Sendable {
     case stepRestoreBegun
     /// A cluster that goes back to a snapshot has taken the place of the one before.
     case restored
+    /// The gate allowed a user's request to replace a member.
+    case replacementGranted
+    case replacementRefused
 
     // What comes about only on Kubernetes.
 
@@ -152,6 +155,7 @@ package enum Occasion: String, CaseIterable, Sendable {
             .stepMemberPromoted, .stepLeaderMoved, .stepRecoveryBegun, .stepRecoveryCancelled,
             .stepSurvivorChosen, .stepSalvaged, .stepSeedBuilt, .stepRecovered, .stepMemberUpdated,
             .stepRolledOut, .stepScaled, .writeForgiven, .stepRestoreBegun, .restored,
+            .replacementGranted, .replacementRefused,
         ]
         return shared + Array(Occasion.allCases.drop { $0 != .podEvicted })
     }()

@@ -200,9 +200,8 @@ private struct Candidate: Comparable {
 
     init?(_ member: MemberView) {
         guard let end = member.observed.walEnd else { return nil }
-        let cause = member.departure?.cause
         name = member.name
-        trust = cause == .dataDiffers || cause == .removed ? 0 : 1
+        trust = member.departure?.isSuspect == true ? 0 : 1
         self.end = end
         id = member.id?.number ?? 0
     }

@@ -1,0 +1,66 @@
+import ArgumentParser
+import ClusterAPI
+import KubernetesAPI
+import Planning
+
+/// Puts the request into an annotation, and reads the response from the status and the record.
+struct PluginReplace: AsyncParsableCommand {
+    static let configuration = MemberArgument.replaceHelp(program: "kubectl etcd-operator")
+
+    @OptionGroup var member: ServedMember
+
+    func run() async throws {
+        let id = try member.target.id(in: try read().resource())
+        let request = "\(id)/\(UInt32.random(in: 0...UInt32.max))"
+        try annotate(.string(request))
+        let goal = "the removal of \(member.target.names.member)"
+        var failure: (any Error)?
+        do {
+            try await Kubectl.wait(for: goal, atMost: .seconds(120), reportingTo: .standardError) {
+                try check(request, id)
+            }
+        } catch {
+            failure = error
+        }
+        // An operator that starts later must not act on a request that has timed out.
+        if try read().object.annotations[ReplacementStatus.annotation] == request {
+            try annotate(.null)
+        }
+        if let failure { throw failure }
+        member.target.reportRemoval()
+    }
+
+    private func read() throws -> ServedCluster {
+        try ServedCluster([member.target.names.cluster], member.kubectl)
+    }
+
+    private func annotate(_ value: Object) throws {
+        let annotations = Object.map([ReplacementStatus.annotation: value])
+        let patch = Object.map(["metadata": Object.map(["annotations": annotations])])
+        let target = "\(ServedCluster.kind)/\(member.target.names.cluster)"
+        _ = try member.kubectl.object(["patch", target, "--type=merge", "--patch=\(patch.json)"])
+    }
+
+    /// Returns what to wait for; nil once the member is off the member list.
+    private func check(_ request: String, _ id: EtcdMemberID) throws -> String? {
+        let served = try read()
+        let status = try served.status() ?? ClusterStatus()
+        let record = try served.record()
+        if record?.hasRemoved(id) == true {
+            // Until the status shows the removal, `rollout status` would report that all is done.
+            let isListed = status.members.contains { $0.id == id.description }
+            let isReady = status.condition(.ready)?.status == .true
+            return isListed && isReady ? "waiting for the status to show the removal" : nil
+        }
+        if status.replacement?.request == request, let refusal = status.replacement?.refusal {
+            throw CommandFailure(.unsafe, refusal)
+        }
+        if record?.member(member.target.names.member)?.departure != nil {
+            return "the member is marked, and the operator removes it as soon as that is safe"
+        }
+        guard served.object.annotations[ReplacementStatus.annotation] == request else {
+            throw CommandFailure(.unsafe, "the request was withdrawn, or superseded by another")
+        }
+        return "waiting for the operator to judge the request"
+    }
+}

@@ -1,0 +1,95 @@
+import ClusterAPI
+import Planning
+import Testing
+
+@Suite struct RequestedReplacementTests {
+    private func asking(for index: Int, _ observation: Observation) -> Observation {
+        var seen = observation
+        let id: EtcdMemberID = seen.known.members[index].id ?? ""
+        seen.replacement = ReplacementStatus(request: "\(id)/1")
+        return seen
+    }
+
+    /// The member that the plan marks on request.
+    private func marked(_ seen: Observation) -> String? {
+        for case .markForRemoval(let name, let departure) in plan(seen).steps
+        where departure.isRequested == true {
+            return name
+        }
+        return nil
+    }
+
+    private func expectRefusal(_ seen: Observation, _ text: String) {
+        let refusal = plan(seen).replacement?.refusal ?? ""
+        #expect(refusal.contains(text), "\(refusal)")
+        #expect(marked(seen) == nil)
+    }
+
+    @Test func `a healthy member is marked once the data hashes match`() {
+        let seen = asking(for: 1, Orders.healthy())
+        #expect(plan(seen).steps == [.compareHashes])
+        #expect(plan(seen).replacement == seen.replacement)
+        #expect(marked(seen.verified) == "orders-1")
+        #expect(plan(seen.verified).replacement == seen.replacement)
+    }
+
+    @Test func `a marked leader transfers leadership, and its data stays trusted`() {
+        let seen = asking(for: 0, Orders.healthy().verified)
+        guard case .markForRemoval(_, let departure)? = plan(seen).steps.first else {
+            Issue.record("the leader was not marked")
+            return
+        }
+        #expect(departure.isFinal && !departure.isSuspect)
+        let next = seen.with(record: { $0.update("orders-0") { $0.departure = departure } })
+        #expect(plan(next).steps.map { $0.kind } == [Step.moveLeader(to: "orders-1").kind])
+        #expect(plan(next).replacement?.refusal == nil)
+    }
+
+    @Test func `a hung member is replaced on request, and a healthy one beside it is not`() {
+        let seen = Orders.healthy().verified.hanging(2, for: .seconds(5))
+        #expect(marked(asking(for: 2, seen)) == "orders-2")
+        expectRefusal(asking(for: 1, seen), "the other voters would have no quorum")
+    }
+
+    @Test func `a request is refused while the operator is stopping another voter`() {
+        let seen = Orders.voters(5).verified.with(4) { $0.isStopping = true }
+        expectRefusal(asking(for: 1, seen), "another voter is restarting")
+    }
+
+    @Test func `a request is refused while another member is marked for removal`() {
+        let departure = Departure(.unhealthy, "it hangs", at: Orders.now.wall)
+        let seen = Orders.voters(5).verified
+            .with(record: { $0.update("orders-4") { $0.departure = departure } })
+        expectRefusal(asking(for: 1, seen), "orders-4 must be removed first")
+    }
+
+    @Test func `a healthy member is not replaced while the cluster scales`() {
+        var seen = asking(for: 1, Orders.healthy().verified)
+        seen.spec.replicas = 5
+        expectRefusal(seen, "the cluster is not Ready")
+    }
+
+    @Test func `the only voter, a paused cluster and an unknown ID are refused`() {
+        expectRefusal(asking(for: 0, Orders.voters(1)), "it is the only voter")
+        var seen = asking(for: 1, Orders.healthy().verified)
+        seen.spec.paused = true
+        expectRefusal(seen, "spec.paused")
+        seen.spec.paused = false
+        seen.replacement = ReplacementStatus(request: "orders-1")
+        expectRefusal(seen, "no such member")
+    }
+
+    @Test func `a refusal shows in the status, changes no condition, and is final`() {
+        let alone = asking(for: 0, Orders.voters(1))
+        let shown = status(of: alone, plan: plan(alone), failure: nil, previous: nil)
+        #expect(shown.replacement?.refusal != nil)
+        let unasked = Orders.voters(1)
+        let before = status(of: unasked, plan: plan(unasked), failure: nil, previous: nil)
+        #expect(shown.conditions == before.conditions)
+
+        var seen = asking(for: 1, Orders.healthy().verified)
+        seen.replacement?.refusal = "earlier"
+        #expect(plan(seen).steps.isEmpty)
+        #expect(plan(seen).replacement?.refusal == "earlier")
+    }
+}
