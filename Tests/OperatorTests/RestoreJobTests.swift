@@ -297,6 +297,7 @@ import Testing
         desk.disk.setCapacity(used + DiskSpace.reserve.bytes + 131_072)
         let failure = try await fetchFile(try fixture("gardener.gz"), on: desk)
         #expect(failure.contains("not enough free space"))
+        #expect(try desk.prepared().lacksSpace == true)
         let left = try desk.disk.list("/state/clusters/default/orders/restore")
         #expect(left.filter { $0.hasPrefix("snapshot") }.isEmpty)
     }

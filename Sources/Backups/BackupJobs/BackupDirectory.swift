@@ -139,6 +139,8 @@ struct BackupMemory: Hashable, Codable {
     var looked: Timestamp?
     var failures = 0
     var failure: String?
+    /// As `BackupObservation.lacksSpace`.
+    var lacksSpace: Bool?
     /// What the delta log needed when the last backup was begun (`LogObservation.need`).
     var answered: UInt32?
     /// Of what that log has before this revision some is lost, and nothing leads from there to now.
@@ -402,6 +404,7 @@ extension ClusterDirectory {
         seen.looked = memory.looked
         seen.failures = memory.failures
         seen.failure = memory.failure
+        seen.lacksSpace = memory.lacksSpace
         seen.problems = memory.problems.sorted { $0.key < $1.key }.map { name, problem in
             let command = "etcd-operator backup delete \(self.name.argument) \(name)"
             let remedy = name.hasPrefix("full-") ? "; to accept the loss, run `\(command)`" : ""

@@ -62,11 +62,13 @@ package struct BackupJob: Sendable {
             let backup = try await take(order, of: record, &memory)
             memory.failures = 0
             memory.failure = nil
+            memory.lacksSpace = nil
             try directory.save(memory)
             return backup
         } catch {
             memory.failures += 1
             memory.failure = error.description
+            memory.lacksSpace = error.lacksSpace
             try directory.save(memory)
             // What only waits for the store is stored by the next try.
             if error.code != .store { try? clean() } else { try? cleanUnlessPacked() }

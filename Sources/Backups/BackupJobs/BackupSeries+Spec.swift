@@ -100,12 +100,18 @@ package func storing<Result>(
     do throws(StoreError) {
         return try body()
     } catch {
+        throw OperatorError(store: error)
+    }
+}
+
+extension OperatorError {
+    init(store error: StoreError) {
         let code: OperatorError.Code =
             switch error.kind {
             case .notFound: .notFound
             case .damaged: .damaged
             default: .store
             }
-        throw OperatorError(code, error.description)
+        self.init(code, error.description)
     }
 }

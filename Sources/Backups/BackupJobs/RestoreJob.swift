@@ -89,6 +89,7 @@ package struct RestoreJob: Sendable {
         } catch {
             drop(prepared)
             prepared.failure = error.description
+            prepared.lacksSpace = error.lacksSpace
             // A spec edit restarts the backoff.
             if last?.generation != prepared.generation { prepared.failures = 0 }
             prepared.failures += 1
@@ -299,7 +300,7 @@ package struct RestoreJob: Sendable {
         try onDisk { () throws(DiskError) in try cluster.disk.createDirectory(work) }
         let target = try open(received, .create)
         defer { target.close() }
-        try storing { () throws(StoreError) in
+        do throws(StoreError) {
             var checked: Int64 = 0
             try file.fetch(to: target) { size throws(StoreError) in
                 // The total size is unknown.
@@ -313,6 +314,11 @@ package struct RestoreJob: Sendable {
                 }
                 tell("downloading", size)
             }
+        } catch {
+            // A download writes only to the local disk, so that is what is full.
+            var failure = OperatorError(store: error)
+            if error.kind == .full { failure.lacksSpace = true }
+            throw failure
         }
         guard try SnapshotInput(target, named: file.place).isCompressed else {
             try onDisk { () throws(DiskError) in try cluster.disk.rename(received, to: path) }

@@ -56,7 +56,9 @@ struct SnapshotInput {
 
     private static func failure(_ error: StoreError, _ name: String) -> OperatorError {
         let code: OperatorError.Code = error.kind == .damaged ? .damaged : .state
-        return OperatorError(code, "cannot restore from \(name): \(error)")
+        var failure = OperatorError(code, "cannot restore from \(name): \(error)")
+        if error.kind == .full { failure.lacksSpace = true }
+        return failure
     }
 }
 

@@ -35,6 +35,8 @@ package struct OperatorError: Error, Hashable, Sendable, Codable, CustomStringCo
     package let place: String
     /// What to do; empty when nothing helps.
     package let remedy: String
+    /// True if this process's own disk has too little free space, and otherwise nil.
+    package var lacksSpace: Bool?
 
     package init(_ code: Code, _ what: String, at place: String = "", remedy: String = "") {
         self.code = code

@@ -21,6 +21,7 @@ extension OperatorError {
             at: error.path,
             remedy: remedy
         )
+        if error.kind == .noSpace { lacksSpace = true }
     }
 }
 

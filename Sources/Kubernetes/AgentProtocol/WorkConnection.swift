@@ -93,6 +93,9 @@ package struct WorkReport: Sendable, Codable {
     package init(agent: String) {
         self.agent = agent
     }
+
+    /// The last fetch or backup failed because this volume is too small.
+    package var lacksSpace: Bool { prepared?.lacksSpace == true || backups?.lacksSpace == true }
 }
 
 extension AgentRequest {

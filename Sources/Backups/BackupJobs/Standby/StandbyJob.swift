@@ -42,6 +42,7 @@ package struct StandbyJob: Sendable {
             prepared.snapshot = ""
             prepared.standby = StandbyUpdate(order)
             prepared.failure = error.description
+            prepared.lacksSpace = error.lacksSpace
             prepared.failures = failures + 1
             try removeFiles()
             try restore.save(prepared)

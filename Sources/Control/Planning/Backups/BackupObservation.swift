@@ -57,6 +57,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var failures = 0
     /// Why the last try or look failed.
     package var failure: String?
+    /// True if the last backup failed for lack of space on the disk that stages it.
+    package var lacksSpace: Bool?
     /// What the store has lost or changed.
     package var problems: [String] = []
     /// Conditions of the store that need attention but do not affect new backups.

@@ -46,11 +46,3 @@ extension PodRuntime {
         await growth.grow(demands)
     }
 }
-
-extension WorkReport {
-    fileprivate var lacksSpace: Bool {
-        [prepared?.failure, backups?.failure].contains {
-            $0?.contains("not enough free space") == true
-        }
-    }
-}

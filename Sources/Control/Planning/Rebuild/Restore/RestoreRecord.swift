@@ -81,6 +81,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     package var past: FormerLives?
     /// Why the fetch failed; nil if it succeeded.
     package var failure: String?
+    /// True if it failed for lack of space on the disk that it fetches to.
+    package var lacksSpace: Bool?
     package var tried: Timestamp
     package var failures = 0
     /// The generation of the spec when this attempt started; nil if unknown.

@@ -1,0 +1,19 @@
+import AgentProtocol
+import Controller
+import DiskIO
+import Planning
+import StateFiles
+import Testing
+
+@Suite struct WorkReportTests {
+    @Test func `the flag, and not the message, says that the work volume lacks space`() {
+        var report = WorkReport(agent: "a")
+        report.backups = BackupObservation(store: "s3")
+        report.backups?.failure = "the store responded: not enough free space"
+        #expect(!report.lacksSpace)
+
+        let error = OperatorError(state: DiskError(.noSpace, "write", "/work", reason: "full"))
+        report.backups?.lacksSpace = error.lacksSpace
+        #expect(report.lacksSpace)
+    }
+}
