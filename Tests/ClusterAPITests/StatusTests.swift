@@ -145,6 +145,7 @@ import Testing
         status.standby = standby
         status.replacement = ReplacementStatus(request: "a1/1", refusal: "r")
         status.adoption = AdoptionStatus(statefulSet: "etcd", stage: .complete, nextSteps: ["n"])
+        status.adoption?.onHold = true
         status.selector = "a=b"
         status.serviceURL = "http://a.b.svc:2379"
         status.dbSizeText = "1.0 KiB"

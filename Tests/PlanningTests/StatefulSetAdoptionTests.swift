@@ -119,6 +119,18 @@ import Testing
         #expect(late.steps.isEmpty && late.notes.contains { $0.reason == .adoptionHeld })
     }
 
+    @Test func `the status says onHold only when the action Hold stops the adoption`() {
+        func isOnHold(_ seen: Observation) -> Bool {
+            status(of: seen, plan: plan(seen), failure: nil, previous: nil).adoption?.onHold == true
+        }
+        var seen = observation(.joining, action: .hold)
+        #expect(isOnHold(seen))
+        seen.adoption?.problem = "the StatefulSet was scaled"
+        #expect(!isOnHold(seen))
+        #expect(!isOnHold(observation(.joining, newcomers: 1, action: .hold)))
+        #expect(!isOnHold(observation(.retiring, action: .cancel)))
+    }
+
     @Test func `removing the field holds the adoption`() {
         var seen = observation(.switching)
         seen.spec.adopt = nil

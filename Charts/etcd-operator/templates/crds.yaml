@@ -2716,6 +2716,9 @@ spec:
                     - Canceling
                     - Canceled
                     description: Current stage. The adoption can be canceled until Retiring.
+                  onHold:
+                    type: boolean
+                    description: True once the adoption has stopped for the action Hold.
                   nextSteps:
                     type: array
                     items:

@@ -15,12 +15,15 @@ package struct AdoptionStatus: Hashable, Sendable, Codable {
 
     package var statefulSet: String
     package var stage: Stage
+    /// True once the adoption has stopped for the action `Hold`, and otherwise nil.
+    package var onHold: Bool?
     /// What is left for the user to do.
     package var nextSteps: [String]?
 
-    package init(statefulSet: String, stage: Stage, nextSteps: [String]?) {
+    package init(statefulSet: String, stage: Stage, onHold: Bool? = nil, nextSteps: [String]?) {
         self.statefulSet = statefulSet
         self.stage = stage
+        self.onHold = onHold
         self.nextSteps = nextSteps
     }
 
@@ -31,6 +34,11 @@ package struct AdoptionStatus: Hashable, Sendable, Codable {
             "status.adoption.stage",
             .choice(Stage.allCases.map(\.rawValue)),
             "Current stage. The adoption can be canceled until Retiring."
+        ),
+        StatusField(
+            "status.adoption.onHold",
+            .boolean,
+            "True once the adoption has stopped for the action Hold."
         ),
         StatusField("status.adoption.nextSteps", .texts, "What is left for you to do."),
     ]

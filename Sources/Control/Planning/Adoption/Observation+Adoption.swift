@@ -1,7 +1,7 @@
 import ClusterAPI
 
 extension Observation {
-    var adoptionStatus: AdoptionStatus? {
+    func adoptionStatus(_ plan: Plan) -> AdoptionStatus? {
         guard case .read(let record) = record, let adoption = record.adoption,
             adoption.stage != .complete || spec.adopt != nil
         else { return nil }
@@ -26,9 +26,14 @@ extension Observation {
                 ]
             default: ["do not upgrade, sync or scale \(source) until the adoption has ended"]
             }
+        // `AdoptionHeld` also reports a problem with the StatefulSet, or with a cancellation.
+        let isOnHold =
+            spec.adoption.action == .hold && self.adoption?.problem == nil
+            && adoption.stage != .canceling && plan.notes.contains { $0.reason == .adoptionHeld }
         return AdoptionStatus(
             statefulSet: adoption.statefulSet,
             stage: adoption.stage,
+            onHold: isOnHold ? true : nil,
             nextSteps: steps
         )
     }

@@ -36,7 +36,7 @@ package func status(
     status.judgeAuthentication(seen)
     status.auth = seen.authStatus
     status.tls = seen.tlsStatus
-    status.adoption = seen.adoptionStatus
+    status.adoption = seen.adoptionStatus(plan)
     status.set(.certificatesValid, seen.certificateHealth, at: seen.now.wall)
     status.set(.backupHealthy, seen.backups.map(seen.backupHealth), at: seen.now.wall)
     status.set(.restoreDrillPassed, seen.drillHealth, at: seen.now.wall)

@@ -259,7 +259,7 @@ struct PluginAdopt: AsyncParsableCommand {
             outcome = "\(cluster) has adopted \(target)"
         } else if cancel, ready.reason == "AdoptionCanceled" {
             outcome = "the adoption is canceled"
-        } else if hold, ready.message.hasPrefix("spec.adopt.action is Hold") {
+        } else if hold, status.adoption?.onHold == true {
             outcome = "the adoption is on hold; run this command without --hold, or with --cancel"
         } else {
             let waiting = status.plan?.waitingFor.map { "; waiting for \($0)" } ?? ""
