@@ -85,6 +85,23 @@ import Testing
         #expect(plan(seen.ended(1)).steps == [.start(member: "orders-1", as: .existing)])
     }
 
+    @Test func `deletion needs the policy Delete as declared and accepted, and no doubt`() {
+        let record = Orders.record(.bootstrapped)
+        var spec = ClusterSpec()
+        var missing = SpecMissing(lasting: .seconds(600), sourceReadable: true, vanishedTogether: 1)
+        #expect(missing.verdict(spec, record) == .retain)
+        missing.lastPolicy = .delete
+        let unaccepted = DeletionVerdict.held("its last accepted spec has the policy Retain")
+        #expect(missing.verdict(spec, record) == unaccepted)
+        spec.deletionPolicy = .delete
+        #expect(missing.verdict(spec, record) == .due)
+        #expect(missing.verdict(nil, nil) == .held("its record cannot be read"))
+        missing.doubt = "the CRD was deleted"
+        #expect(missing.verdict(spec, record) == .held("the CRD was deleted"))
+        missing.lastPolicy = .retain
+        #expect(missing.verdict(spec, record) == .retain)
+    }
+
     @Test(arguments: [
         (SpecMissing(lasting: .seconds(599), sourceReadable: true, vanishedTogether: 1), false),
         (SpecMissing(lasting: .seconds(601), sourceReadable: false, vanishedTogether: 1), false),

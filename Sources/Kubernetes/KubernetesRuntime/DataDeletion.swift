@@ -12,8 +12,7 @@ extension MetadataKey {
     static let deleteData = "etcd-operator.dev/delete-data"
 }
 
-/// Deletes the unowned objects of an EtcdCluster that was deleted with `deletionPolicy: Delete`
-/// (safety rule 10, no implicit deletion).
+/// Observes deleted EtcdClusters, and carries out the `DeletionVerdict` on their unowned objects.
 ///
 /// Only a deletion that this process saw counts. A record without an EtcdCluster proves nothing:
 /// while no operator ran, the cluster may have been applied and deleted again with another policy,
@@ -44,7 +43,6 @@ package final class DataDeletion: Sendable {
     private static let interval = Duration.seconds(5)
     /// Deletions this close together may be one accident.
     private static let window = Duration.seconds(30)
-    private static let gracePeriod = Duration.seconds(600)
     private static let definitions = APIResource(
         group: "apiextensions.k8s.io",
         plural: "customresourcedefinitions",
@@ -112,13 +110,15 @@ package final class DataDeletion: Sendable {
     /// Keeps, and reports, the data of clusters that were deleted before this process started.
     private func holdUnwatchedDeletions(in namespace: String?) async throws(APIError) {
         let key = MetadataKey.uid
+        var missing = SpecMissing(lasting: .zero, sourceReadable: true, vanishedTogether: 1)
+        missing.doubt = "this operator started after the EtcdCluster was deleted"
         for stored in try await api.list(.configMaps, namespace: namespace, labelSelector: key) {
-            guard let record = stored.storedRecord, record.accepted.spec.deletionPolicy == .delete,
+            guard let record = stored.storedRecord,
+                case .held(let why) = missing.verdict(record.accepted.spec, record),
                 try await !exists(record.cluster)
             else { continue }
             let name = record.cluster
             if state.withLock({ $0.deleted[name] != nil || $0.labeled.contains(name) }) { continue }
-            let why = "this operator started after the EtcdCluster was deleted"
             try await hold(stored, of: .named(name.name, in: name.namespace), because: why)
         }
         state.withLock { $0.unlisted.removeAll { $0 == namespace } }
@@ -137,21 +137,27 @@ package final class DataDeletion: Sendable {
 
     private func label(_ stored: Object, after deleted: Deleted) async throws(APIError) {
         let resource = deleted.resource
-        guard resource["spec", "deletionPolicy"].stringValue == "Delete" else {
+        let record = stored.storedRecord
+        let together = deleted.isAlone ? 1 : 2
+        var missing = SpecMissing(lasting: .zero, sourceReadable: true, vanishedTogether: together)
+        let policy = resource["spec", "deletionPolicy"].stringValue ?? ""
+        missing.lastPolicy = ClusterSpec.DeletionPolicy(rawValue: policy) ?? .retain
+        if missing.verdict(record?.accepted.spec, record) == .retain {
             return try await setLabel(nil, on: stored)
         }
         let definition = try await readDefinition()
         if definition != nil, try await exists(resource.clusterName) { return }
-        let subject = "the data of \(resource.clusterName)"
-        if let why = reasonToKeep(deleted, stored.storedRecord, definition) {
+        missing.doubt = doubt(about: resource, definition)
+        if case .held(let why) = missing.verdict(record?.accepted.spec, record) {
             return try await hold(stored, of: resource, because: why)
         }
         // Before the write, whose response may be lost.
         state.withLock { _ = $0.labeled.insert(resource.clusterName) }
         try await setLabel(definition?.uid, on: stored)
         let message =
-            "\(subject) will be deleted in 10 minutes; to keep it, apply the EtcdCluster again or "
-            + "remove the label \(MetadataKey.deleteData) from ConfigMap \(stored.name)"
+            "the data of \(resource.clusterName) will be deleted in 10 minutes; to keep it, apply "
+            + "the EtcdCluster again or remove the label \(MetadataKey.deleteData) from ConfigMap "
+            + stored.name
         await events(of: resource).warn(.deletionPending, message)
     }
 
@@ -172,26 +178,16 @@ package final class DataDeletion: Sendable {
         StatusPublisher(resource: resource, api: api, clocks: clocks, logger: logger)
     }
 
-    private func reasonToKeep(
-        _ deleted: Deleted,
-        _ record: ClusterRecord?,
-        _ definition: Object?
-    ) -> String? {
+    private func doubt(about resource: Object, _ definition: Object?) -> String? {
         // A CRD that is younger than the resource was deleted and installed again.
-        guard let installed = definition?.creationTime, let created = deleted.resource.creationTime,
+        guard let installed = definition?.creationTime, let created = resource.creationTime,
             installed <= created
         else { return "the CRD was deleted" }
-        if deleted.resource[Informer.finalStateUnknown].boolValue == true {
+        if resource[Informer.finalStateUnknown].boolValue == true {
             return "the watch missed the deletion, so the last policy is unknown"
         }
-        if !deleted.isAlone { return "several EtcdClusters were deleted at the same time" }
-        if deleted.resource["metadata", "finalizers"].items.contains(.string("orphan")) {
-            return "its Pods were orphaned"
-        }
-        guard let spec = record?.accepted.spec else { return "its record cannot be read" }
-        if record?.ownsObjects == false { return "an adoption is in progress" }
-        if spec.deletionPolicy != .delete { return "its last accepted spec has the policy Retain" }
-        return spec.paused ? "spec.paused is set" : nil
+        let isOrphaned = resource["metadata", "finalizers"].items.contains(.string("orphan"))
+        return isOrphaned ? "its Pods were orphaned" : nil
     }
 
     private func setLabel(_ value: String?, on stored: Object) async throws(APIError) {
@@ -211,17 +207,19 @@ package final class DataDeletion: Sendable {
         // Without the CRD, reading the EtcdCluster would fail.
         var isAbsent = false
         if try await readDefinition()?.uid == crdUID { isAbsent = !(try await exists(name)) }
-        guard isAbsent, record.accepted.spec.deletionPolicy == .delete else {
+        let now = clocks.monotonicNow()
+        let restarted = Countdown(recordVersion: stored.resourceVersion, start: now)
+        var countdown = state.withLock { $0.countdowns[name] } ?? restarted
+        if countdown.recordVersion != stored.resourceVersion { countdown = restarted }
+        let lasting = now - countdown.start
+        let missing = SpecMissing(lasting: lasting, sourceReadable: true, vanishedTogether: 1)
+        let verdict = isAbsent ? missing.verdict(record.accepted.spec, record) : .retain
+        if verdict == .pending { return state.withLock { $0.countdowns[name] = countdown } }
+        guard verdict == .due else {
             try await setLabel(nil, on: stored)
             logger.info("canceled the deletion of the data of \(name)")
             return forget(name)
         }
-        let now = clocks.monotonicNow()
-        let restarted = Countdown(recordVersion: stored.resourceVersion, start: now)
-        guard let countdown = state.withLock({ $0.countdowns[name] }),
-            countdown.recordVersion == stored.resourceVersion
-        else { return state.withLock { $0.countdowns[name] = restarted } }
-        guard now - countdown.start >= Self.gracePeriod else { return }
         if let pod = try await list(.pods, of: record).first {
             logger.warning("not deleting the data of \(name) yet: Pod \(pod.name) still exists")
             return state.withLock { $0.countdowns[name] = restarted }

@@ -1,38 +1,58 @@
-import ClusterAPI
+package import ClusterAPI
+
+/// What happens to the data of a cluster that is no longer declared, in every runtime. Nothing is
+/// deleted by default, or in doubt (safety rule 10, no implicit deletion).
+package enum DeletionVerdict: Hashable, Sendable {
+    case retain
+    /// The policy is `Delete`, but the data is kept for this reason.
+    case held(String)
+    /// The cluster has not been absent for ten minutes yet.
+    case pending
+    case due
+}
+
+extension SpecMissing {
+    /// - Parameter spec: The last accepted one; nil, like `record`, if the record cannot be read.
+    package func verdict(_ spec: ClusterSpec?, _ record: ClusterRecord?) -> DeletionVerdict {
+        let policy: ClusterSpec.DeletionPolicy? = lastPolicy ?? spec?.deletionPolicy
+        guard policy == .delete else { return .retain }
+        if let doubt { return .held(doubt) }
+        if !sourceReadable { return .held("the location of its spec file cannot be read") }
+        if vanishedTogether > 1 {
+            return .held("several clusters were removed at once, which may be an accident")
+        }
+        guard let spec, let record else { return .held("its record cannot be read") }
+        if record.adoption?.isActive ?? record.isAdopting {
+            return .held("it is being adopted, and the original members would lose quorum")
+        }
+        guard spec.deletionPolicy == .delete else {
+            return .held("its last accepted spec has the policy Retain")
+        }
+        if spec.paused { return .held("spec.paused is set") }
+        return lasting < .seconds(600) ? .pending : .due
+    }
+}
 
 extension ClusterView {
-    /// A missing spec deletes nothing by default (safety rule 10, no implicit deletion).
     func delete(_ findings: inout Findings) -> [Proposal] {
         if record.desired == .deleted { return [completeDeletion()] }
-        guard let missing = seen.missing, spec.deletionPolicy == .delete else { return [] }
-        if let blocker = deletionBlocker(missing) {
-            findings.note(.unmet, .deletionHeld, blocker)
-            return []
-        }
-        guard missing.lasting >= .seconds(600) else {
+        guard let missing = seen.missing else { return [] }
+        switch missing.verdict(spec, record) {
+        case .retain: break
+        case .held(let why):
+            findings.note(.unmet, .deletionHeld, "not deleting the cluster: \(why)")
+        case .pending:
             let message =
                 "the spec file is missing; the cluster will be deleted 10 minutes after it "
                 + "disappeared"
             findings.note(.unmet, .deletionPending, message)
-            return []
+        case .due:
+            let why =
+                "the spec file disappeared \(missing.lasting.components.seconds)s ago and "
+                + "spec.deletionPolicy is Delete"
+            return [.act(.setDesiredState(.deleted), because: why, .deleting)]
         }
-        let why =
-            "the spec file disappeared \(missing.lasting.components.seconds)s ago and "
-            + "spec.deletionPolicy is Delete"
-        return [.act(.setDesiredState(.deleted), because: why, .deleting)]
-    }
-
-    private func deletionBlocker(_ missing: SpecMissing) -> String? {
-        if !permits(.shutdown) {
-            return "cannot delete the cluster during adoption: the remaining original members "
-                + "would lose quorum"
-        }
-        if !missing.sourceReadable {
-            return "not deleting the cluster: the location of its spec file cannot be read"
-        }
-        guard missing.vanishedTogether > 1 else { return nil }
-        return "not deleting the cluster: \(missing.vanishedTogether) spec files disappeared at "
-            + "the same time, which may be an accident"
+        return []
     }
 
     private func completeDeletion() -> Proposal {

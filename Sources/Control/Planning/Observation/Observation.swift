@@ -198,6 +198,10 @@ package struct SpecMissing: Hashable, Sendable {
     package var sourceReadable: Bool
     /// How many specs disappeared within the same ten minutes, including this one.
     package var vanishedTogether: Int
+    /// The policy of the last declaration, where that may differ from the accepted one.
+    package var lastPolicy: ClusterSpec.DeletionPolicy?
+    /// Why the runtime cannot vouch that a user deleted exactly this cluster.
+    package var doubt: String?
 
     package init(lasting: Duration, sourceReadable: Bool, vanishedTogether: Int) {
         self.lasting = lasting

@@ -165,24 +165,26 @@ extension Observation {
     }
 
     fileprivate var specMissing: ConditionValue {
-        if let missing { return (.true, .vanished, consequence(of: missing, spec)) }
+        if let missing { return (.true, .vanished, consequence(of: missing)) }
         guard let outOfReach else { return (.false, .declared, "") }
         let message =
             "cannot check whether a spec file declares this cluster (\(outOfReach)); its members "
             + "keep running"
         return (.unknown, .outOfReach, message)
     }
-}
 
-private func consequence(of missing: SpecMissing, _ spec: ClusterSpec) -> String {
-    let fact = "no spec file declares this cluster"
-    guard spec.deletionPolicy == .delete else {
-        return "\(fact); its members keep running and its data is kept"
+    private func consequence(of missing: SpecMissing) -> String {
+        let fact = "no spec file declares this cluster"
+        var known: ClusterRecord?
+        if case .read(let stored) = record { known = stored }
+        switch missing.verdict(spec, known) {
+        case .retain: return "\(fact); its members keep running and its data is kept"
+        case .held(let why): return "\(fact); its members keep running, because \(why)"
+        case .pending, .due:
+            return
+                "\(fact), and spec.deletionPolicy is Delete: 10 minutes after this was detected, "
+                + "its members are stopped and its data is moved to the trash, unless a spec file "
+                + "declares it again"
+        }
     }
-    guard missing.sourceReadable, missing.vanishedTogether <= 1 else {
-        return "\(fact); its members keep running, because the removal may be an accident"
-    }
-    return "\(fact), and spec.deletionPolicy is Delete: 10 minutes after this was detected, its "
-        + "members are stopped and its data is moved to the trash, unless a spec file declares it "
-        + "again"
 }
