@@ -21,7 +21,7 @@ final class WorkerStage: Sendable {
     let worker: ClusterWorker
 
     /// - Parameter earlier: One on the same machine that has ended.
-    init(after earlier: WorkerStage? = nil) throws {
+    init(after earlier: WorkerStage? = nil, userRequests: (any UserRequests)? = nil) throws {
         disk = earlier?.disk ?? MemoryDisk()
         processes = earlier?.processes ?? FakeMembers(disk: disk, withLog: [])
         members = ScriptedMembers(MemberList(clusterID: "", entries: []))
@@ -53,6 +53,7 @@ final class WorkerStage: Sendable {
                 ports: Ports(records: []) { _, _ in .free },
                 adoptionBlocker: { _ in nil },
                 ballast: Ballast(path: "/state/ballast", on: disk),
+                userRequests: userRequests,
                 clocks: clocks,
                 background: { body in shared.aside.withLock { $0.append(body) } },
                 progress: progress,
@@ -112,17 +113,29 @@ final class WorkerStage: Sendable {
         )
     }
 
-    func declare(_ spec: String) {
-        let text = """
+    /// - Parameter users: The `permissions` of each EtcdUser, by name.
+    func declare(_ spec: String, users: [String: String] = [:]) {
+        var text = """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster
             metadata: { name: orders }
             spec: { \(spec) }
             """
+        for (name, permissions) in users {
+            text += """
+
+                ---
+                apiVersion: etcd-operator.dev/v1alpha1
+                kind: EtcdUser
+                metadata: { name: \(name) }
+                spec: { cluster: orders, permissions: [\(permissions)] }
+                """
+        }
+        let bytes = Array(text.utf8)
         shared.catalog.withLock { catalog in
             for _ in 0..<2 {
                 catalog.look(
-                    ["/specs/a.yaml": .content(Array(text.utf8), age: .seconds(9))],
+                    ["/specs/a.yaml": .content(bytes, age: .seconds(9))],
                     in: ["/specs": FileIdentity(device: 1, inode: 1)],
                     unreadable: [:],
                     at: .seconds(100)

@@ -150,6 +150,7 @@ package actor ClusterWorker {
         guard let spec = await specs.current(at: clocks.monotonicNow()) else { return .seconds(10) }
         reporter.firstError = nil
         await collectBackgroundStep()
+        await journalUserChanges()
 
         // Accept the spec and users' commands into the record.
         let (cluster, acceptError) = await accept(spec)

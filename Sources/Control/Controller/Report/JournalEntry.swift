@@ -35,7 +35,7 @@ package struct JournalEntry: Hashable, Sendable, Codable {
         self.result = result
     }
 
-    /// A change that the runtime made to one of its own objects.
+    /// A change that is not a step of the plan, such as one to a Pod or a user.
     package init(time: Timestamp, change: String, kind: String, target: String, reason: String) {
         self.time = time
         step = change

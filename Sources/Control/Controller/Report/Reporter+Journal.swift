@@ -17,11 +17,18 @@ extension Reporter {
             after: change.after,
             result: result
         )
-        if result == "done" || result == "begun" {
-            stepErrors[entry.step] = nil
-        } else if stepErrors.updateValue(result, forKey: entry.step) == result {
-            return
-        }
+        if isNew(entry) { await append(entry) }
+    }
+
+    /// Notes the entry's result. Returns false if it changed nothing and repeats the last error.
+    func isNew(_ entry: JournalEntry) -> Bool {
+        let hasFailed = entry.result != "done" && entry.result != "begun"
+        let last = stepErrors[entry.step]
+        stepErrors[entry.step] = hasFailed ? entry.result : nil
+        return last != entry.result || entry.after != nil
+    }
+
+    func append(_ entry: JournalEntry) async {
         do throws(OperatorError) {
             try await records.appendToJournal(entry)
         } catch {

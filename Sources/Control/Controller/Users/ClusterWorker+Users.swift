@@ -26,6 +26,8 @@ struct UserState {
     /// What each user's last measurement covered, and when the next is due.
     var measured: [String: (permissions: [Permission], nextAt: Duration)] = [:]
     var published: [UserResource]?
+    /// The changes of finished passes, until the next reconcile journals them.
+    var unjournaled: [JournalEntry] = []
 }
 
 /// Users are reconciled and measured in the background, so that many of them delay no healing.
@@ -33,6 +35,8 @@ extension ClusterWorker {
     /// Bounds how long drift lasts, and how soon a changed password source is noticed.
     private static let passInterval = Duration.seconds(30)
     private static let usageInterval = Duration.seconds(300)
+    /// More users than this share journal lines, so that they do not displace the history.
+    private static let maxUserLines = 10
 
     func manageUsers(_ seen: Observation) async {
         guard userState != nil else { return }
@@ -70,6 +74,8 @@ extension ClusterWorker {
     private func userPassEnded(_ finished: UserReconciler, _ inputs: UserState.Inputs) async {
         var reconciler = finished
         reconciler.messages = []
+        reconciler.entries = []
+        userState?.unjournaled += finished.entries
         let idle: Duration = inputs.users.isEmpty ? .seconds(86_400) : Self.passInterval
         let delay: Duration = reconciler.isUnfinished ? .seconds(3) : idle
         userState?.last = (inputs, clocks.monotonicNow() + delay)
@@ -79,7 +85,16 @@ extension ClusterWorker {
         for message in finished.messages {
             await reporter.emitOrLog(.normal, .userChanged, message)
         }
-        if !inputs.users.isEmpty { trigger() }
+        if !inputs.users.isEmpty || !finished.entries.isEmpty { trigger() }
+    }
+
+    /// Runs in a reconcile: on Kubernetes, one of two concurrent appends would be lost.
+    func journalUserChanges() async {
+        var entries: [JournalEntry] = userState?.unjournaled ?? []
+        userState?.unjournaled = []
+        entries = entries.filter { reporter.isNew($0) }
+        if entries.count > Self.maxUserLines { entries = JournalEntry.merging(users: entries) }
+        for entry in entries { await reporter.append(entry) }
     }
 
     /// When the users next need a reconcile, if that is soon.
@@ -175,6 +190,22 @@ extension Observation {
         // A password must not cross the network before the TLS that the spec wants.
         guard record.mayUsePasswords else { return (.authenticationPending, "waiting for TLS") }
         return nil
+    }
+}
+
+extension JournalEntry {
+    /// One entry for each kind and result, whose target names all of its users.
+    fileprivate static func merging(users entries: [JournalEntry]) -> [JournalEntry] {
+        let groups = Dictionary(grouping: entries) { "\($0.kind ?? "") \($0.result)" }
+        return groups.sorted { $0.key < $1.key }.map { group -> JournalEntry in
+            var merged = group.value[0]
+            if group.value.count == 1 { return merged }
+            let verb: Substring = merged.step.prefix { $0 != " " }
+            merged.step = "\(verb) \(group.value.count) users"
+            merged.target = group.value.compactMap(\.target).joined(separator: ",")
+            merged.after = nil
+            return merged
+        }
     }
 }
 

@@ -18,6 +18,20 @@ struct UserReconciler: Sendable {
         let password: String
     }
 
+    private enum Operation: String {
+        case create = "Create"
+        case update = "Update"
+        case delete = "Delete"
+
+        var reason: String {
+            switch self {
+            case .create: "declared, but missing in etcd"
+            case .update: "not known to be as declared"
+            case .delete: "not declared; the keys are kept"
+            }
+        }
+    }
+
     /// A file that an editor replaces is absent for a moment.
     private static let deletionDelay = Duration.seconds(3)
     /// For etcd 3.4, which does not say whether anything has changed.
@@ -38,6 +52,8 @@ struct UserReconciler: Sendable {
     private(set) var problems: [String: Problem] = [:]
     /// For events; the caller empties it.
     var messages: [String] = []
+    /// One for each user that was changed; the caller empties it.
+    var entries: [JournalEntry] = []
     /// Something is left that needs no new input.
     private(set) var isUnfinished = false
 
@@ -102,13 +118,8 @@ struct UserReconciler: Sendable {
         let kept = Set(vanishedAt.keys).subtracting(due.keys)
         for name in try await ports.requests.managedUsers(at: url) where !kept.contains(name) {
             let found = try await ports.requests.observe(user: name, password: nil, at: url)
-            for change in found.changes(toRemove: name) {
-                try await ports.requests.perform(
-                    change,
-                    on: Account(name: name, password: ""),
-                    at: url
-                )
-            }
+            let account = Account(name: name, password: "")
+            try await perform(found.changes(toRemove: name), .delete, account, at: url)
             messages.append("deleted user \(name), which is not declared; its keys are kept")
             do throws(OperatorError) {
                 try await ports.store.removeCredentials(of: name)
@@ -167,15 +178,65 @@ struct UserReconciler: Sendable {
         var found = try await ports.requests.observe(user: name, password: login, at: url)
         if !isEnabled, assumed[name] == password { found.password = .accepted }
         let changes = found.changes(toward: user)
-        for change in changes {
-            try await ports.requests.perform(
-                change,
-                on: Account(name: name, password: password),
-                at: url
-            )
-        }
+        let account = Account(name: name, password: password)
+        try await perform(changes, found.roles == nil ? .create : .update, account, at: url)
         assumed[name] = password
         if changes.isEmpty { return }
         messages.append("\(found.roles == nil ? "created" : "updated") user \(name) as declared")
+    }
+
+    /// Sends one user's requests until one fails, and lists those that succeeded in one entry.
+    private mutating func perform(
+        _ changes: [UserChange],
+        _ operation: Operation,
+        _ account: Account,
+        at url: String
+    ) async throws(MemberError) {
+        if changes.isEmpty { return }
+        var done: [String] = []
+        var failure: MemberError?
+        do throws(MemberError) {
+            for change in changes {
+                try await ports.requests.perform(change, on: account, at: url)
+                done.append(change.journalPhrase)
+            }
+        } catch {
+            failure = error
+        }
+        var entry = JournalEntry(
+            time: clocks.wallNow(),
+            change: "\(operation.rawValue.lowercased()) user \(account.name)",
+            kind: "\(operation.rawValue)User",
+            target: account.name,
+            reason: operation.reason
+        )
+        if !done.isEmpty { entry.after = done.joined(separator: "; ") }
+        if let failure { entry.result = failure.description }
+        entries.append(entry)
+        if let failure { throw failure }
+    }
+}
+
+extension UserChange {
+    fileprivate var journalPhrase: String {
+        switch self {
+        case .addRole: "role added"
+        case .deleteRole: "role deleted"
+        case .grant(let grant): "\(grant.access.rawValue) granted on \(grant.quotedKeys)"
+        case .revoke(let grant): "\(grant.access.rawValue) revoked on \(grant.quotedKeys)"
+        case .addUser: "user added"
+        case .deleteUser: "user deleted"
+        case .setPassword: "password set"
+        case .grantRole: "role granted"
+        case .revokeRole(let role): "role \(role) revoked"
+        }
+    }
+}
+
+extension Grant {
+    fileprivate var quotedKeys: String {
+        let start = String(decoding: key, as: UTF8.self).debugDescription
+        let end = String(decoding: rangeEnd, as: UTF8.self).debugDescription
+        return rangeEnd.isEmpty ? start : "[\(start), \(end))"
     }
 }

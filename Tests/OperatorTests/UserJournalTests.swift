@@ -1,0 +1,120 @@
+import ClusterAPI
+import Controller
+import Machine
+import Planning
+import Synchronization
+import Testing
+
+/// etcd's users and roles, in memory.
+private final class MemoryUsers: UserRequests {
+    let users = Mutex<[String: UserObservation]>([:])
+    let passwords = Mutex<Set<String>>([])
+    let refused = Mutex<UserChange?>(nil)
+
+    func authRevision(at url: String) async throws(MemberError) -> UInt64? { 1 }
+
+    func managedUsers(at url: String) async throws(MemberError) -> [String] {
+        let all = users.withLock { $0 }
+        return all.filter { $0.value.grants != nil }.keys.sorted()
+    }
+
+    func observe(
+        user: String,
+        password: String?,
+        at url: String
+    ) async throws(MemberError) -> UserObservation {
+        users.withLock { $0[user] } ?? UserObservation()
+    }
+
+    func perform(_ change: UserChange, on user: Account, at url: String) async throws(MemberError) {
+        if refused.withLock({ $0 }) == change { throw MemberError(.refused, "permission denied") }
+        if !user.password.isEmpty { passwords.withLock { _ = $0.insert(user.password) } }
+        var found = users.withLock { $0[user.name] } ?? UserObservation()
+        switch change {
+        case .addRole: found.grants = []
+        case .deleteRole: found.grants = nil
+        case .grant(let grant): found.grants?.append(grant)
+        case .revoke(let grant): found.grants?.removeAll { $0 == grant }
+        case .addUser: found.roles = []
+        case .deleteUser: found.roles = nil
+        case .setPassword: break
+        case .grantRole: found.roles?.append(UserObservation.rolePrefix + user.name)
+        case .revokeRole(let role): found.roles?.removeAll { $0 == role }
+        }
+        let changed = found
+        users.withLock { $0[user.name] = changed }
+    }
+
+    func measure(_ tally: UsageTally, at url: String) async throws(MemberError) -> UsageTally {
+        tally
+    }
+}
+
+@Suite struct UserJournalTests {
+    private static let permission = "{ prefix: /shop/, access: Read }"
+
+    private let etcd = MemoryUsers()
+
+    private func runningStage() async throws -> WorkerStage {
+        let stage = try WorkerStage(userRequests: etcd)
+        try await stage.bringUp()
+        return stage
+    }
+
+    private func userLines(_ stage: WorkerStage) throws -> [JournalEntry] {
+        try stage.cluster.journal().filter { $0.kind?.hasSuffix("User") == true }
+    }
+
+    @Test func `each change of a user has one line, without the password`() async throws {
+        let stage = try await runningStage()
+        let declarations: [[String: String]] = [
+            ["shop": Self.permission], ["shop": "{ key: flag, access: Write }"], [:],
+        ]
+        for users in declarations {
+            stage.declare("replicas: 3", users: users)
+            await stage.pass(40)
+        }
+        let lines = try userLines(stage)
+        #expect(lines.compactMap(\.kind) == ["CreateUser", "UpdateUser", "DeleteUser"])
+        #expect(lines.allSatisfy { $0.target == "shop" && $0.result == "done" })
+        let expected: [String] = [
+            #"role added; Read granted on ["/shop/", "/shop0"); user added; role granted"#,
+            #"Write granted on "flag"; Read revoked on ["/shop/", "/shop0")"#,
+            "user deleted; role deleted",
+        ]
+        #expect(lines.compactMap(\.after) == expected)
+        let passwords = etcd.passwords.withLock { $0 }
+        let password = try #require(passwords.first)
+        #expect(!"\(lines)".contains(password))
+    }
+
+    @Test func `a request that keeps failing has one line, with what preceded it`() async throws {
+        let stage = try await runningStage()
+        etcd.refused.withLock { $0 = .addUser }
+        stage.declare("replicas: 3", users: ["shop": Self.permission])
+        await stage.pass(20)
+        etcd.refused.withLock { $0 = nil }
+        await stage.pass(6)
+        let lines = try userLines(stage)
+        #expect(lines.map(\.result) == ["permission denied", "done"])
+        let expected: [String] = [
+            #"role added; Read granted on ["/shop/", "/shop0")"#, "user added; role granted",
+        ]
+        #expect(lines.compactMap(\.after) == expected)
+    }
+
+    @Test(arguments: [10, 11])
+    func `more than ten users share one line`(count: Int) async throws {
+        let stage = try await runningStage()
+        let names: [String] = (10..<10 + count).map { "user-\($0)" }
+        var users: [String: String] = [:]
+        for name in names { users[name] = Self.permission }
+        stage.declare("replicas: 3", users: users)
+        await stage.pass(3)
+        let lines = try userLines(stage)
+        let steps: [String] = count == 10 ? names.map { "create user \($0)" } : ["create 11 users"]
+        #expect(lines.map(\.step) == steps)
+        let targets: String = lines.compactMap(\.target).joined(separator: ",")
+        #expect(targets == names.joined(separator: ","))
+    }
+}
