@@ -43,7 +43,7 @@ package final class PodRuntime: Runtime, Volumes {
         growth = ClaimGrowth(context, status: records.publisher)
         trash = ClaimTrash(context, applier: applier)
         secrets = SecretCache(context)
-        routes = ClientRoutes(context)
+        routes = ClientRoutes(context, applier: applier)
     }
 
     var namespace: String { context.name.namespace }

@@ -15,10 +15,14 @@ final class ClientRoutes: Sendable {
 
     private let context: ClusterContext
     private let reader: ObjectReader
+    private let applier: ObjectApplier
     private let state = Mutex(State())
+    /// When each change was last journaled, on the monotonic clock.
+    private let journaledAt = Mutex<[String: Duration]>([:])
 
-    init(_ context: ClusterContext) {
+    init(_ context: ClusterContext, applier: ObjectApplier) {
         self.context = context
+        self.applier = applier
         reader = ObjectReader(context: context)
     }
 
@@ -67,11 +71,14 @@ final class ClientRoutes: Sendable {
             let services = try await api.list(.services, namespace: namespace)
             var hasChanged = false
             for service in services {
-                var patch = adoption.desired(service, objects).patch(from: service)
+                let desired = adoption.desired(service, objects)
+                var patch = desired.patch(from: service)
                 if patch.fields.isEmpty { continue }
                 patch["metadata", "resourceVersion"] = .string(service.resourceVersion)
                 try await api.mergePatch(.services, namespace: namespace, name: service.name, patch)
                 hasChanged = true
+                let specs = (old: service["spec"], new: desired["spec"])
+                await journal("Patch", "Service", service.name, for: adoption, specs: specs)
             }
             // A user who no longer needs the Pods' names deletes or unlabels the headless Service.
             let isReleased = !services.contains { service in
@@ -81,12 +88,14 @@ final class ClientRoutes: Sendable {
             if adoption.stage == .canceling || adoption.stage == .complete && isReleased {
                 guard let uid = slice?.uid else { return hasChanged }
                 try await api.delete(.endpointSlices, namespace: namespace, name: alias, uid: uid)
+                await journal("Delete", "EndpointSlice", alias, for: adoption)
                 return true
             }
             let stored = try await api.apply(.services, objects.aliasService(for: adoption))
             let address = stored["spec", "clusterIP"].stringValue ?? ""
             try await api.apply(.endpointSlices, objects.aliases(for: adoption, at: address))
-            if adoption.stage == .retiring { try await keepSecrets(of: record) }
+            if slice == nil { await journal("Create", "EndpointSlice", alias, for: adoption) }
+            if adoption.stage == .retiring { try await keepSecrets(of: record, for: adoption) }
             return hasChanged
         } catch {
             let what = "cannot change the Services of StatefulSet \(adoption.statefulSet): \(error)"
@@ -94,8 +103,10 @@ final class ClientRoutes: Sendable {
         }
     }
 
-    /// The spec names Secrets of the original release, which the cluster goes on using.
-    private func keepSecrets(of record: ClusterRecord) async throws(APIError) {
+    /// The spec names Secrets of the original release, which the cluster continues to use.
+    private func keepSecrets(of record: ClusterRecord, for adoption: Adoption)
+        async throws(APIError)
+    {
         let spec = record.accepted.spec
         var names = spec.tls.provided.sources.flatMap {
             [$0.source.secretName, $0.source.caSecretName]
@@ -110,6 +121,34 @@ final class ClientRoutes: Sendable {
             )
             guard let secret, secret.withKeepAnnotations != secret else { continue }
             try await context.api.update(.secrets, secret.withKeepAnnotations)
+            await journal("Annotate", "Secret", name, for: adoption)
         }
+    }
+
+    /// Repeats a line at most once an hour: Argo CD may undo the change every few seconds.
+    private func journal(
+        _ verb: String,
+        _ kind: String,
+        _ name: String,
+        for adoption: Adoption,
+        specs: (old: Object, new: Object)? = nil
+    ) async {
+        let stage = adoption.stage.rawValue
+        var entry = JournalEntry(
+            time: context.clocks.wallNow(),
+            change: "\(verb.lowercased()) \(kind) \(name)",
+            kind: verb + kind,
+            target: name,
+            reason: "the adoption of StatefulSet \(adoption.statefulSet) is in stage \(stage)"
+        )
+        if let specs, specs.old != specs.new {
+            entry.before = specs.old.patch(from: specs.new).json
+            entry.after = specs.new.patch(from: specs.old).json
+        }
+        let key = "\(entry.step) \(stage) \(entry.after ?? "")"
+        let now = context.clocks.monotonicNow()
+        if let last = journaledAt.withLock({ $0[key] }), now - last < .seconds(3600) { return }
+        journaledAt.withLock { $0[key] = now }
+        await applier.appendToJournal(entry)
     }
 }

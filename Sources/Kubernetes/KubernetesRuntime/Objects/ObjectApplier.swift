@@ -195,6 +195,11 @@ package final class ObjectApplier: Sendable {
             target: target,
             reason: action.reason
         )
+        await appendToJournal(entry)
+    }
+
+    /// A failure is only logged, since the change has been made.
+    func appendToJournal(_ entry: JournalEntry) async {
         do throws(OperatorError) {
             try await journal?.appendToJournal(entry)
         } catch {
