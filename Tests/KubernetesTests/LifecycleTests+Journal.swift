@@ -48,4 +48,24 @@ extension LifecycleTests {
         #expect(kinds.filter { $0 == "CreateEndpointSlice" }.count == 1)
         #expect(Array(kinds.suffix(2)) == ["PatchService", "DeleteEndpointSlice"])
     }
+
+    @Test func `a PVC's expansion is journaled once Kubernetes accepts it`() async throws {
+        var record = launchedRecord()
+        record.accepted.spec.storage.size = Quantity(bytes: 8 << 30)
+        server.put(.claims, claim(of: "db-0"))
+        server.state.withLock { $0.refusesPatches = true }
+        let records = makeRecords()
+        let runtime = makeRuntime(records)
+        await runtime.maintain(record)
+        let refused = try await lines(of: "ExpandClaim", in: records)
+        #expect(refused.isEmpty)
+        server.state.withLock { state in
+            state.refusesPatches = false
+            state.seconds = 60
+        }
+        for _ in 0..<2 { await runtime.maintain(record) }
+        let accepted = try await lines(of: "ExpandClaim", in: records)
+        #expect(accepted.map { $0.step } == ["expand PVC db-0-u1 to 8Gi"])
+        #expect(accepted.first?.before == "4Gi" && accepted.first?.after == "8Gi")
+    }
 }

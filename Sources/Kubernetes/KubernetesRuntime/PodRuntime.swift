@@ -40,7 +40,7 @@ package final class PodRuntime: Runtime, Volumes {
         work = WorkPod(context, records: records, shared: shared)
         evictions = EvictionHold(context, shared: shared)
         rollbacks = RollbackGuard(context, records: records, shared: shared, agents: agents)
-        growth = ClaimGrowth(context, status: records.publisher)
+        growth = ClaimGrowth(context, applier: applier, status: records.publisher)
         trash = ClaimTrash(context, applier: applier)
         secrets = SecretCache(context)
         routes = ClientRoutes(context, applier: applier)

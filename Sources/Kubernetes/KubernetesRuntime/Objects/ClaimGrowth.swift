@@ -1,7 +1,5 @@
 import ClusterAPI
 import Controller
-import KubernetesAPI
-import Logging
 import Planning
 import Synchronization
 
@@ -21,16 +19,19 @@ final class ClaimGrowth: Sendable {
     private struct Attempt {
         let size: Quantity
         let at: Duration
-        let refusal: String?
+        /// Why Kubernetes has refused; nil after a success or a transient failure.
+        var refusal: String?
     }
 
     private let context: ClusterContext
+    private let applier: ObjectApplier
     private let status: StatusPublisher
     /// By the PVC's name.
     private let attempts = Mutex<[String: Attempt]>([:])
 
-    init(_ context: ClusterContext, status: StatusPublisher) {
+    init(_ context: ClusterContext, applier: ObjectApplier, status: StatusPublisher) {
         self.context = context
+        self.applier = applier
         self.status = status
     }
 
@@ -46,9 +47,9 @@ final class ClaimGrowth: Sendable {
                 continue
             }
             let last = earlier[claim.name].flatMap { $0.size == size ? $0 : nil }
-            var attempt = last ?? Attempt(size: size, at: now, refusal: nil)
+            var attempt = last ?? Attempt(size: size, at: now)
             if last == nil || now - attempt.at >= .seconds(60) {
-                attempt = Attempt(size: size, at: now, refusal: await grow(claim, to: size))
+                attempt = await expand(demand, to: size, at: now)
                 if let refusal = attempt.refusal, last?.refusal == nil {
                     await status.warn(.expansionRefused, refusal)
                 }
@@ -60,30 +61,26 @@ final class ClaimGrowth: Sendable {
         status.setVolumeWarnings(warnings)
     }
 
-    /// Returns why Kubernetes has refused; nil after a success or a passing failure.
-    private func grow(_ claim: ClaimView, to size: Quantity) async -> String? {
-        var patch: Object = [:]
-        // The PVC may have been enlarged further since it was cached.
-        patch["metadata", "resourceVersion"] = .string(claim.resourceVersion)
-        patch["spec", "resources", "requests", "storage"] = .string("\(size)")
-        let namespace = context.name.namespace
-        do throws(APIError) {
-            try await context.api.mergePatch(.claims, namespace: namespace, name: claim.name, patch)
-            context.logger.info("expanding PVC \(claim.name) to \(size)")
-            return nil
-        } catch {
-            guard error.status == 403 || error.status == 422 else {
-                context.logger.warning("cannot expand a PVC", metadata: ["error": "\(error)"])
-                return nil
-            }
-            let replacement =
-                claim.member.map { "run `kubectl etcd-operator replace \($0)`" }
-                ?? "take a backup, which uploads what only this PVC has, and then delete the PVC "
-                + "and the work Pod"
-            return "cannot expand PVC \(claim.name) to \(size): \(error.message); check the "
-                + "namespace's quota and the StorageClass's allowVolumeExpansion, or "
-                + "\(replacement) to get a new volume of that size"
+    private func expand(_ demand: Demand, to size: Quantity, at now: Duration) async -> Attempt {
+        let claim = demand.claim
+        let why = size == demand.sizes.initial ? "the spec asks for it" : "it needs more free space"
+        let action = ObjectAction(.expandClaim(claim, to: size), for: claim.name, because: why)
+        let outcome = await applier.apply([action], for: .upkeep)
+        var attempt = Attempt(size: size, at: now)
+        guard let error = outcome.failures[claim.name] else { return attempt }
+        guard error.code == .refused else {
+            context.warn("cannot expand a PVC", error)
+            return attempt
         }
+        let replacement =
+            claim.member.map { "run `kubectl etcd-operator replace \($0)`" }
+            ?? "take a backup, which uploads what only this PVC has, and then delete the PVC "
+            + "and the work Pod"
+        attempt.refusal =
+            "cannot expand PVC \(claim.name) to \(size): \(error.what); check the "
+            + "namespace's quota and the StorageClass's allowVolumeExpansion, or "
+            + "\(replacement) to get a new volume of that size"
+        return attempt
     }
 
     /// A warning if the volume is three quarters full and will not grow.

@@ -38,6 +38,7 @@ package struct ObjectAction: Hashable, Sendable {
         case deleteClaim(ClaimView)
         /// Without a time, the PVC never expires.
         case trashClaim(ClaimView, at: Timestamp?)
+        case expandClaim(ClaimView, to: Quantity)
         case markClaimUsed(ClaimView)
         case patchPod(PodView, metadata: Object)
         case patchClaim(ClaimView, metadata: Object)
@@ -45,7 +46,8 @@ package struct ObjectAction: Hashable, Sendable {
         var isOfClaim: Bool {
             switch self {
             case .createPod, .deletePod, .forceDeletePod, .patchPod: false
-            case .createClaim, .deleteClaim, .trashClaim, .markClaimUsed, .patchClaim: true
+            case .createClaim, .deleteClaim, .trashClaim, .expandClaim, .markClaimUsed, .patchClaim:
+                true
             }
         }
     }
@@ -70,6 +72,8 @@ package struct ObjectAction: Hashable, Sendable {
         case .forceDeletePod(let pod): ("DeletePod", "force-delete Pod \(pod.name)", pod.name)
         case .deleteClaim(let claim): ("DeleteClaim", "delete PVC \(claim.name)", claim.name)
         case .trashClaim(let claim, _): ("TrashClaim", "trash PVC \(claim.name)", claim.name)
+        case .expandClaim(let claim, let size):
+            ("ExpandClaim", "expand PVC \(claim.name) to \(size)", claim.name)
         case .markClaimUsed, .patchPod, .patchClaim: nil
         }
     }

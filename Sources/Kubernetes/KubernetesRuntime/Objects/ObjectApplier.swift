@@ -5,8 +5,8 @@ import Logging
 import Planning
 import Synchronization
 
-/// The only code that creates or deletes a Pod or PVC. It journals what it does, and reports each
-/// deletion in an Event.
+/// The only code that creates, expands or deletes a Pod or PVC. It journals what it does, and
+/// reports each deletion in an Event.
 package final class ObjectApplier: Sendable {
     package struct Outcome: Sendable {
         package var applied: [ObjectAction] = []
@@ -110,6 +110,11 @@ package final class ObjectApplier: Sendable {
                 var metadata: Object = ["labels": .strings([MetadataKey.trash: "true"])]
                 if let time { metadata["annotations", MetadataKey.trashedAt] = "\(time)" }
                 try await patch(.claims, claim.name, uid: claim.uid, metadata: metadata)
+            case .expandClaim(let claim, let size):
+                // The PVC may have been enlarged further since it was cached.
+                var body: Object = ["metadata": ["resourceVersion": .string(claim.resourceVersion)]]
+                body["spec", "resources", "requests", "storage"] = .string("\(size)")
+                try await api.mergePatch(.claims, namespace: namespace, name: claim.name, body)
             case .markClaimUsed(let claim):
                 let metadata: Object = ["annotations": .strings([MetadataKey.used: "true"])]
                 try await patch(.claims, claim.name, uid: claim.uid, metadata: metadata)
@@ -122,6 +127,9 @@ package final class ObjectApplier: Sendable {
         } catch {
             // A trashed member's Pod must not go while its PVC lacks the label.
             if case .trashClaim = change { throw OperatorError(.state, error.description) }
+            if case .expandClaim = change, error.status == 403 || error.status == 422 {
+                throw OperatorError(.refused, error.message)
+            }
             guard error.isConflict else { throw OperatorError(.state, error.description) }
             return false
         }
@@ -188,13 +196,17 @@ package final class ObjectApplier: Sendable {
         case .deleteClaim: await events.inform(.claimDeleted, "\(text): \(action.reason)")
         default: break
         }
-        let entry = JournalEntry(
+        var entry = JournalEntry(
             time: clocks.wallNow(),
             change: text,
             kind: kind,
             target: target,
             reason: action.reason
         )
+        if case .expandClaim(let claim, let size) = action.change {
+            entry.before = claim.requestedSize.map { "\($0)" }
+            entry.after = "\(size)"
+        }
         await appendToJournal(entry)
     }
 
