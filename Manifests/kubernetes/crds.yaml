@@ -2506,6 +2506,12 @@ spec:
                       type: string
                     description: Backup jobs that are due, if any.
                     x-kubernetes-list-type: atomic
+                  objects:
+                    type: array
+                    items:
+                      type: string
+                    description: Pending changes to Pods and PVCs, if any.
+                    x-kubernetes-list-type: atomic
               backup:
                 type: object
                 description: Status of the cluster's backups, if any.

@@ -99,6 +99,7 @@ import Testing
             plan: PlanStatus(next: "n", reason: "r", waitingFor: "w", blockedBy: "b")
         )
         status.plan?.jobs = ["j"]
+        status.plan?.objects = ["o"]
         status.set(.ready, .true, reason: "R", message: "m", at: noon)
         status.members = [
             MemberStatus(

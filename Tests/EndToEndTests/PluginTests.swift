@@ -71,6 +71,24 @@ import Testing
         }
     }
 
+    @Test func `plan lists the pending changes to Pods and PVCs`() async throws {
+        try await withPlugin { folder, run in
+            let cluster = """
+                {"metadata": {"name": "leaky", "namespace": "shop", "generation": 1}, "spec": {},
+                "status": {"phase": "Running", "observedGeneration": 1, "incarnation": 1,
+                "updated": "2026-01-01T00:00:00Z", "conditions": [], "members": [],
+                "replicas": 3, "readyReplicas": 3, "endpoints": [],
+                "plan": {"reason": "r", "objects": ["expand PVC a to 8Gi: in progress"]}}}
+                """
+            try Self.write(cluster, to: "\(folder)/kubectl.cluster")
+            let (text, _) = try await run("plan leaky -n shop", 0)
+            #expect(text.contains("Pod or PVC:"))
+            #expect(text.contains("expand PVC a to 8Gi: in progress"))
+            let (json, _) = try await run("plan leaky -n shop -o json", 0)
+            #expect(json.contains(#""objects""#))
+        }
+    }
+
     @Test func `a file is uploaded before the spec names it, and a cut download is refused`()
         async throws
     {

@@ -16,6 +16,7 @@ final class LifecycleServer: APIServer {
         /// The name of each applied Service.
         var applied: [String] = []
         var refusesPatches = false
+        var refusesNewClaims = false
         var isDown = false
         var seconds: Int64 = 0
     }
@@ -39,6 +40,11 @@ final class LifecycleServer: APIServer {
 
     func send(_ request: APIRequest) async throws(APIError) -> Object {
         if state.withLock({ $0.isDown }) { throw APIError(status: 503, message: "unavailable") }
+        if request.verb == .create, request.resource == .claims,
+            state.withLock({ $0.refusesNewClaims })
+        {
+            throw APIError(status: 403, message: "exceeded quota")
+        }
         if request.verb == .list {
             let selector = request.query["labelSelector"] ?? ""
             return ["items": .list(all(request.resource).filter { Self.matches($0, selector) })]

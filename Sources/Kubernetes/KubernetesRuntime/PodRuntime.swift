@@ -71,18 +71,19 @@ package final class PodRuntime: Runtime, Volumes {
         await routes.ensure(record)
         await shared.ensure(record, budget: evictions.budgetToEnsure(record))
         await maintainPasswords(record)
-        if record.accepted.spec.paused { return }
+        if record.accepted.spec.paused { return records.publisher.setPendingActions([]) }
         do throws(OperatorError) {
             try await secrets.updateMetadata(of: record)
             try await records.updateJournalMetadata()
         } catch {
             context.warn("cannot update labels and annotations", error)
         }
-        let created = await maintainObjects(of: record)
-        if created.contains(where: { $0.createsClaim(for: record.workPodName) }) {
-            await maintainObjects(of: record)
+        var outcome = await maintainObjects(of: record)
+        if outcome.applied.contains(where: { $0.createsClaim(for: record.workPodName) }) {
+            outcome = await maintainObjects(of: record)
         }
-        await growVolumes(of: record)
+        let expansions = await growVolumes(of: record)
+        records.publisher.setPendingActions(outcome.pending + expansions)
         // An agent that was unreachable has missed the changes since.
         for error in await updateCopies(of: record) {
             context.warn("cannot update a member's copy of the cluster record", error)
@@ -90,8 +91,7 @@ package final class PodRuntime: Runtime, Volumes {
     }
 
     /// Reads, plans and applies once. A failure becomes the reason why its Pod is unreachable.
-    @discardableResult
-    private func maintainObjects(of record: ClusterRecord) async -> [ObjectAction] {
+    private func maintainObjects(of record: ClusterRecord) async -> ObjectApplier.Outcome {
         var state = objectState(of: record)
         // A running cluster heals without its Services or PDB, but a new one does not start.
         let blocker = shared.secret != nil && record.phase != .planned ? nil : shared.failure
@@ -120,7 +120,7 @@ package final class PodRuntime: Runtime, Volumes {
             let message = (failures[name] ?? blocker)?.description
             agents.update(name) { $0.upkeepFailure = message }
         }
-        return outcome.applied
+        return outcome
     }
 
     /// The members that have a Pod or an unbound PVC, whether or not the record names them.

@@ -17,6 +17,7 @@ final class StatusPublisher: Sendable {
         let generation: Int64
         let serviceURL: String?
         let volumeWarnings: [String]
+        let pendingActions: [String]
     }
 
     private struct State {
@@ -27,6 +28,7 @@ final class StatusPublisher: Sendable {
         var generation: Int64 = 0
         var serviceURL: String?
         var volumeWarnings: [String] = []
+        var pendingActions: [String] = []
         var written = Object.null
         /// The source of `written`, which spares an idle cluster the encoding.
         var source: Source?
@@ -43,7 +45,8 @@ final class StatusPublisher: Sendable {
                     status: $0,
                     generation: generation,
                     serviceURL: serviceURL,
-                    volumeWarnings: volumeWarnings
+                    volumeWarnings: volumeWarnings,
+                    pendingActions: pendingActions
                 )
             }
         }
@@ -98,6 +101,9 @@ final class StatusPublisher: Sendable {
 
     /// They follow the spec's warnings.
     func setVolumeWarnings(_ warnings: [String]) { state.withLock { $0.volumeWarnings = warnings } }
+
+    /// They become `status.plan.objects`.
+    func setPendingActions(_ actions: [String]) { state.withLock { $0.pendingActions = actions } }
 
     /// Reports this generation as invalid, from the next `flush` until the next `observe`.
     func reject(generation: Int64, because message: String) async {
@@ -161,6 +167,7 @@ final class StatusPublisher: Sendable {
         let (status, generation) = (source.status, source.generation)
         var published = status
         published.serviceURL = source.serviceURL
+        published.plan?.objects = source.pendingActions.isEmpty ? nil : source.pendingActions
         published.dbSizeText = status.dbSize.map { Quantity(bytes: $0).rounded }
         // After a restart, the status that was read back has them already.
         let added = source.volumeWarnings.filter { status.warnings?.contains($0) != true }
@@ -187,6 +194,7 @@ final class StatusPublisher: Sendable {
             for index in members.indices { members[index][key] = .null }
         }
         result["members"] = .list(members)
+        result["plan", "objects"] = .null
         return result
     }
 

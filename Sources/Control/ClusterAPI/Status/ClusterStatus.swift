@@ -296,6 +296,8 @@ package struct PlanStatus: Hashable, Sendable, Codable {
     package var blockedBy: String?
     /// Backup jobs that are due; nil if none is.
     package var jobs: [String]?
+    /// Changes to Pods and PVCs that are planned and not complete; nil if there are none.
+    package var objects: [String]?
 
     package init(
         next: String? = nil,

@@ -28,6 +28,7 @@ extension EtcdCluster {
             "One-word reason why the operator is blocked. See the conditions for details."
         ),
         StatusField("status.plan.jobs", .texts, "Backup jobs that are due, if any."),
+        StatusField("status.plan.objects", .texts, "Pending changes to Pods and PVCs, if any."),
         StatusField("status.backup", .object, "Status of the cluster's backups, if any."),
         StatusField("status.backup.store", .text, "Location of the backup store."),
         StatusField("status.backup.count", .integer, "Number of backups in the store."),

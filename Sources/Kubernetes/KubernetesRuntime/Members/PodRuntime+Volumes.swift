@@ -23,8 +23,9 @@ extension PodRuntime {
         return need
     }
 
-    func growVolumes(of record: ClusterRecord) async {
-        if record.isEphemeral { return }
+    /// Returns the expansions that are not complete.
+    func growVolumes(of record: ClusterRecord) async -> [String] {
+        if record.isEphemeral { return [] }
         let claims = reader.cachedClaims(of: record).sorted { $0.name < $1.name }
         let need = volumeNeed(of: record)
         let seed = record.clusterWithSeed?.members.first?.name
@@ -43,6 +44,6 @@ extension PodRuntime {
             let workNeed = work.state.report?.lacksSpace == true ? Int64.max : need
             demands.append(.init(claim: claim, sizes: .work(of: record), need: workNeed))
         }
-        await growth.grow(demands)
+        return await growth.grow(demands)
     }
 }

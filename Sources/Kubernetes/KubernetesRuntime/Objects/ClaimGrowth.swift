@@ -21,6 +21,7 @@ final class ClaimGrowth: Sendable {
         let at: Duration
         /// Why Kubernetes has refused; nil after a success or a transient failure.
         var refusal: String?
+        var pending: [String] = []
     }
 
     private let context: ClusterContext
@@ -35,15 +36,20 @@ final class ClaimGrowth: Sendable {
         self.status = status
     }
 
-    func grow(_ demands: [Demand]) async {
+    /// Returns the expansions that have failed or are in progress, for `status.plan.objects`.
+    func grow(_ demands: [Demand]) async -> [String] {
         let earlier = attempts.withLock { $0 }
         let now = context.clocks.monotonicNow()
         var current: [String: Attempt] = [:]
         var warnings: [String] = []
+        var pending: [String] = []
         for demand in demands {
             let (claim, size) = (demand.claim, demand.sizes.size(for: demand.need))
             guard demand.sizes.isEnforced, claim.canGrow(to: size) else {
                 if let warning = Self.shortage(of: demand) { warnings.append(warning) }
+                if let requested = claim.unfinishedExpansion {
+                    pending.append("expand PVC \(claim.name) to \(requested): in progress")
+                }
                 continue
             }
             let last = earlier[claim.name].flatMap { $0.size == size ? $0 : nil }
@@ -55,10 +61,12 @@ final class ClaimGrowth: Sendable {
                 }
             }
             current[claim.name] = attempt
+            pending += attempt.pending
             if let refusal = attempt.refusal { warnings.append(refusal) }
         }
         attempts.withLock { [current] in $0 = current }
         status.setVolumeWarnings(warnings)
+        return pending
     }
 
     private func expand(_ demand: Demand, to size: Quantity, at now: Duration) async -> Attempt {
@@ -66,7 +74,7 @@ final class ClaimGrowth: Sendable {
         let why = size == demand.sizes.initial ? "the spec asks for it" : "it needs more free space"
         let action = ObjectAction(.expandClaim(claim, to: size), for: claim.name, because: why)
         let outcome = await applier.apply([action], for: .upkeep)
-        var attempt = Attempt(size: size, at: now)
+        var attempt = Attempt(size: size, at: now, pending: outcome.pending)
         guard let error = outcome.failures[claim.name] else { return attempt }
         guard error.code == .refused else {
             context.warn("cannot expand a PVC", error)
@@ -89,7 +97,7 @@ final class ClaimGrowth: Sendable {
             free < capacity.bytes / 4
         else { return nil }
         let remedy =
-            capacity < demand.claim.requestedSize ?? capacity
+            demand.claim.unfinishedExpansion != nil
             ? "its expansion has not finished; see the PVC's events"
             : "raise spec.storage.maxSize"
         return "PVC \(demand.claim.name) is more than three quarters full; \(remedy)"
@@ -97,6 +105,12 @@ final class ClaimGrowth: Sendable {
 }
 
 extension ClaimView {
+    /// The requested size, while the volume is smaller.
+    fileprivate var unfinishedExpansion: Quantity? {
+        guard let capacity, let requestedSize, capacity < requestedSize else { return nil }
+        return requestedSize
+    }
+
     /// It is bound, and neither requests nor has that much.
     fileprivate func canGrow(to size: Quantity) -> Bool {
         guard isBound, !isTerminating, let requestedSize else { return false }

@@ -12,6 +12,8 @@ package final class ObjectApplier: Sendable {
         package var applied: [ObjectAction] = []
         /// By `ObjectAction.owner`.
         package var failures: [String: OperatorError] = [:]
+        /// The actions that failed or were skipped, each with the cause, for `status.plan.objects`.
+        var pending: [String] = []
 
         func check() throws(OperatorError) {
             if let first = failures.min(by: { $0.key < $1.key }) { throw first.value }
@@ -72,6 +74,12 @@ package final class ObjectApplier: Sendable {
             } catch {
                 outcome.failures[action.owner] = error
             }
+        }
+        for action in actions {
+            guard let error = outcome.failures[action.owner], let text = action.entry?.text,
+                !outcome.applied.contains(action)
+            else { continue }
+            outcome.pending.append("\(text) (\(action.reason)): \(error)")
         }
         return outcome
     }

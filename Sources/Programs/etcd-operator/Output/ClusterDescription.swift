@@ -231,6 +231,7 @@ extension PlanStatus {
         if let waitingFor { lines += layout.pair("Waiting for", waitingFor) }
         if let blockedBy { lines += layout.pair("Blocked by", blockedBy) }
         if let jobs { lines += layout.pair("Backup jobs", jobs.joined(separator: "; ")) }
+        for action in objects ?? [] { lines += layout.pair("Pod or PVC", action) }
         return lines
     }
 }

@@ -1,0 +1,59 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import Planning
+import Synchronization
+import Testing
+
+extension LifecycleTests {
+    /// Reconciles a minute later, and returns the published `status.plan.objects`.
+    private func pendingActions(
+        _ runtime: PodRuntime,
+        _ records: ConfigMapRecords,
+        _ record: ClusterRecord
+    ) async throws -> [String] {
+        server.state.withLock { $0.seconds += 60 }
+        await runtime.maintain(record)
+        try await records.saveStatus(ClusterStatus(plan: PlanStatus(reason: "r")), creating: true)
+        let resource = try #require(server.all(.etcdClusters).first)
+        return resource["status", "plan", "objects"].items.compactMap { $0.stringValue }
+    }
+
+    @Test func `the plan shows a refused PVC and its skipped Pod until they exist`() async throws {
+        let records = makeRecords()
+        let runtime = makeRuntime(records)
+        server.state.withLock { $0.refusesNewClaims = true }
+        let refused = try await pendingActions(runtime, records, newRecord())
+        try #require(refused.count == 6)
+        #expect(refused[0].hasPrefix("create PVC db-0-u1 (db-0 is new): "))
+        #expect(refused[1].hasPrefix("create Pod db-0 (it has no Pod): "))
+        #expect(refused.allSatisfy { $0.contains("exceeded quota") })
+        server.state.withLock { $0.refusesNewClaims = false }
+        let created = try await pendingActions(runtime, records, newRecord())
+        #expect(created.isEmpty && server.all(.pods).count == 3)
+    }
+
+    @Test func `the plan shows an expansion until the volume has grown`() async throws {
+        var record = launchedRecord()
+        record.accepted.spec.storage.size = Quantity(bytes: 8 << 30)
+        var volume = claim(of: "db-0")
+        volume["status", "capacity", "storage"] = "4Gi"
+        server.put(.claims, volume)
+        server.state.withLock { $0.refusesPatches = true }
+        let records = makeRecords()
+        let runtime = makeRuntime(records)
+        let refused = try await pendingActions(runtime, records, record)
+        #expect(refused == ["expand PVC db-0-u1 to 8Gi (the spec asks for it): not expandable"])
+
+        volume["spec", "resources", "requests", "storage"] = "8Gi"
+        server.put(.claims, volume)
+        let requested = try await pendingActions(runtime, records, record)
+        #expect(requested == ["expand PVC db-0-u1 to 8Gi: in progress"])
+
+        volume["status", "capacity", "storage"] = "8Gi"
+        server.put(.claims, volume)
+        let grown = try await pendingActions(runtime, records, record)
+        #expect(grown.isEmpty)
+    }
+}
