@@ -57,7 +57,7 @@ extension ClusterWorker {
             return false
         }
         record = .read(loaded)
-        await executor.runtime.reserve(loaded)
+        await executor.placement.reserve(loaded)
         await reporter.journalInterruptedSteps()
         // The previous operator may have exited before it updated the copies.
         await updateCopies(of: loaded)
@@ -144,7 +144,7 @@ extension ClusterWorker {
         var hasMarked = false
         for case .damaged(let member, let reason) in facts {
             do throws(OperatorError) {
-                try await executor.volumes.markDamaged(member, because: reason)
+                try await executor.memberData.markDamaged(member, because: reason)
             } catch {
                 logger.warning("cannot mark a member as damaged", metadata: ["error": "\(error)"])
                 // A recovery cannot select its survivor until the mark is written.
@@ -182,11 +182,11 @@ extension ClusterWorker {
     func maintainVolumes() async {
         guard case .read(let known) = record else { return }
         if copies?.error != nil || copies?.record != known { await updateCopies(of: known) }
-        await executor.volumes.maintain(known)
+        await executor.storage.maintain(known)
     }
 
     private func updateCopies(of known: ClusterRecord) async {
-        let error = await executor.volumes.updateCopies(of: known).first
+        let error = await executor.storage.updateCopies(of: known).first
         if let error, error != copies?.error {
             logger.warning(
                 "cannot update a member's copy of the cluster record",

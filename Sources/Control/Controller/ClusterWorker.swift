@@ -92,8 +92,9 @@ package actor ClusterWorker {
         backupScheduler = BackupScheduler(cluster: records.name, backups: backups, fleet: fleet)
         observer = ClusterObserver(
             runtime: executor.runtime,
+            adoptionSource: executor.placement.adoptionSource,
             volumes: executor.volumes,
-            replacedData: executor.volumes.replacedData,
+            replacedData: executor.salvager.replacedData,
             members: executor.members,
             backups: backups,
             fleet: fleet,

@@ -8,7 +8,7 @@ import Synchronization
 /// Runs each member of one cluster in a Pod of its own, on a PVC of its own.
 ///
 /// It implements the controller's ports with the parts below, each of which owns its state.
-package final class PodRuntime: Runtime, Volumes {
+package final class PodRuntime: Runtime, Placement, Volumes {
     let context: ClusterContext
     let records: ConfigMapRecords
     let reader: ObjectReader

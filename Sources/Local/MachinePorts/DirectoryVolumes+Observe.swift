@@ -81,6 +81,9 @@ extension DirectoryVolumes {
 
     // MARK: - Free space
 
+    /// Trash is kept until space is short.
+    package func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] { [] }
+
     package func space(of record: ClusterRecord) async -> (own: DiskSpace?, others: [DiskSpace]) {
         (ownSpace(), otherDisks(record))
     }

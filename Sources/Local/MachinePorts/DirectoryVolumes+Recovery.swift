@@ -25,6 +25,17 @@ extension DirectoryVolumes {
         return true
     }
 
+    package func releaseSeed(_ member: String) async throws(OperatorError) -> Bool {
+        try await clearSeed(member)
+    }
+
+    /// The seed takes the slot of an old member.
+    package func seedAbsence(of record: ClusterRecord) async -> Absence? { nil }
+
+    /// A directory can be read without its member.
+    package func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
+    {}
+
     /// Deletes a directory. If a process still uses it, stops that and returns false.
     func clear(_ path: String) throws(OperatorError) -> Bool {
         // The last scan may have found a tool that has exited since.

@@ -61,6 +61,9 @@ extension DirectoryVolumes: ReplacedData {
         }
     }
 
+    /// No member is kept: the trash can be read without it.
+    package func retire(_ released: ReplacedCluster, in record: ClusterRecord) async {}
+
     private func countFailure(_ error: OperatorError, of restore: String) {
         let failure = Recovery.Failure(message: error.what, isDamage: error.code == .damaged)
         let count = error.code == .process ? 1 : 0

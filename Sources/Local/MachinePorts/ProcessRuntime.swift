@@ -5,7 +5,7 @@ package import Planning
 import Synchronization
 
 /// Runs the members of one cluster as processes of this machine.
-package final class ProcessRuntime: Runtime {
+package final class ProcessRuntime: Runtime, Placement {
     let directory: ClusterDirectory
     let processes: any ProcessHost
     let ports: Ports
@@ -62,6 +62,8 @@ package final class ProcessRuntime: Runtime {
     package func release(uid: String) async { ports.release(uid: uid) }
 
     package func adoptionBlocker(at clientURL: String) async -> String? { blocker(clientURL) }
+
+    package var adoptionSource: (any AdoptionSource)? { nil }
 
     // MARK: - Starting and stopping
 

@@ -13,7 +13,7 @@ extension Executor {
     ) async throws(OperatorError) -> ClusterRecord {
         var origin: (adoption: Adoption, replicas: Int)?
         if let statefulSet = cluster.spec.adoption.statefulSet {
-            origin = try await runtime.adoptionSource?.inspect(statefulSet, for: cluster)
+            origin = try await placement.adoptionSource?.inspect(statefulSet, for: cluster)
         }
         var list: MemberList
         do throws(MemberError) {
@@ -32,7 +32,7 @@ extension Executor {
             try address(of: entry, cluster.spec, at: endpoint)
         }
         for address in addresses {
-            guard let why = await runtime.adoptionBlocker(at: address.clientURL) else { continue }
+            guard let why = await placement.adoptionBlocker(at: address.clientURL) else { continue }
             throw OperatorError(.refused, "cannot adopt the cluster: \(why)", at: endpoint)
         }
         let versions = try await versions(of: addresses, in: list, at: endpoint)
@@ -47,7 +47,7 @@ extension Executor {
     }
 
     func retire(_ pod: String, _ record: ClusterRecord) async throws(OperatorError) -> Outcome {
-        guard let adoption = record.adoption, let source = runtime.adoptionSource else {
+        guard let adoption = record.adoption, let source = placement.adoptionSource else {
             return .unchanged
         }
         return try await source.retire(pod, of: adoption) ? .done : .unchanged

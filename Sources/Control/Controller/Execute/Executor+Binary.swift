@@ -65,7 +65,7 @@ extension Executor {
         let status = try? await records.status()
         let reported = status?.memberVersions ?? []
         guard reported.isEmpty else { return reported }
-        guard let version = try await volumes.clusterVersion(in: name) else { return [] }
+        guard let version = try await memberData.clusterVersion(in: name) else { return [] }
         return [version]
     }
 

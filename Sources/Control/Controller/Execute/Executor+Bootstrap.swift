@@ -29,8 +29,8 @@ extension Executor {
     ) async throws(OperatorError) -> ClusterRecord {
         let uid = planned?.uid ?? newUID()
         var predecessors = planned?.predecessors
-        if planned == nil { predecessors = try await volumes.predecessors(of: cluster) }
-        let slots = try await runtime.place(members: count, in: cluster.spec.network, uid: uid)
+        if planned == nil { predecessors = try await storage.predecessors(of: cluster) }
+        let slots = try await placement.place(members: count, in: cluster.spec.network, uid: uid)
         // An image that the spec names may be of a release that lacks the newest version.
         let isCurrent = programs.path(for: cluster.spec) == programs.embeddedPath
         var record = ClusterRecord(
@@ -50,13 +50,13 @@ extension Executor {
         if cluster.spec.standby != nil { record.activity = .rebuilding(.standby) }
         complete(&record)
         do throws(OperatorError) {
-            try await volumes.initialize(uid: uid)
+            try await storage.initialize(uid: uid)
             try await records.save(record)
         } catch {
-            if planned == nil { await runtime.release(uid: uid) }
+            if planned == nil { await placement.release(uid: uid) }
             throw error
         }
-        await runtime.reserve(record)
+        await placement.reserve(record)
         return record
     }
 
@@ -71,9 +71,9 @@ extension Executor {
         var started = try await configured(record, seen)
         started.activity = restore.map { .rebuilding(.cloning($0)) } ?? .bootstrapping
         if restore != nil { started.buildWithoutSurvivor(nonce: newUID()) }
-        for member in started.members { try await volumes.stamp(member.name, in: started) }
+        for member in started.members { try await memberData.stamp(member.name, in: started) }
         try await records.save(started)
-        await runtime.reserve(started)
+        await placement.reserve(started)
         record = started
     }
 
@@ -86,7 +86,7 @@ extension Executor {
         let spec = record.applied.spec
         let pinned = try programs.pin(programs.path(for: spec))
         var next = record
-        if confirmsPlacement { next.place(in: try await runtime.confirmPlacement(of: record)) }
+        if confirmsPlacement { next.place(in: try await placement.confirmPlacement(of: record)) }
         let flags = MemberFlags(record: next, spec: spec)
         for member in next.members {
             let launch = LaunchRecord(

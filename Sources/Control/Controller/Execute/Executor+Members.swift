@@ -10,12 +10,12 @@ extension Executor {
     ) async throws(OperatorError) {
         let view = ClusterView(record, seen)
         let (spec, tls) = (view.specForNewMembers, view.securesNewPeers)
-        let slot = try await runtime.placeNewMember(of: record, in: spec.network)
+        let slot = try await placement.placeNewMember(of: record, in: spec.network)
         // The disk of the member that is being replaced may be gone for good.
-        let missing = await volumes.missingDisks(of: spec)
+        let missing = await storage.missingDisks(of: spec)
         let disk = record.nextDisk(of: spec, without: missing)
         try await changeMembers(&record) { $0.allocateMember(in: slot, on: disk, peerTLS: tls) }
-        await runtime.reserve(record)
+        await placement.reserve(record)
     }
 
     func addLearner(
@@ -149,15 +149,15 @@ extension Executor {
         _ seen: Observation
     ) async throws(OperatorError) -> Outcome {
         // Report data that is in use before sending any request.
-        try await volumes.checkMovable(name)
+        try await memberData.checkMovable(name)
         if let outcome = try await commitBarrier(for: name, votes: false, record, seen) {
             return outcome
         }
-        let place = try await volumes.moveToTrash(name, in: record)
+        let place = try await volumeTrash.moveToTrash(name, in: record)
         try await changeMembers(&record) { $0.forget(name) }
-        await runtime.reserve(record)
+        await placement.reserve(record)
         guard let place else { return .done }
-        return .changed(from: volumes.location(of: name), to: place)
+        return .changed(from: memberData.location(of: name), to: place)
     }
 }
 

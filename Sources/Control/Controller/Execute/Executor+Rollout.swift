@@ -70,7 +70,7 @@ extension Executor {
         // The member does not run with its old configuration, so none is kept for a rollback.
         // A new Pod ends any old process, and the old Pod may be unable to check for one.
         if record.wantedLaunch(of: member)?.pod == member.launch?.pod {
-            try await volumes.checkUnused(name)
+            try await memberData.checkUnused(name)
         }
         try await changeMembers(&record) { $0.reconfigure(member, keepsEngine: keepsEngine) }
         return .done

@@ -16,11 +16,11 @@ extension Executor {
         if joins, let notYet = try await prepareJoin(name, &record, seen) { return notYet }
         guard let member = record.member(name), let launch = member.next ?? member.launch else {
             let what = "cannot start \(name): no recorded configuration"
-            throw OperatorError(.state, what, at: volumes.location)
+            throw OperatorError(.state, what, at: storage.location)
         }
         // The data may have changed since it was observed.
         let found = await volumes.state(of: name, in: record)
-        try await volumes.checkUnused(name)
+        try await memberData.checkUnused(name)
         let isAsPlanned =
             switch (state, found) {
             case (.existing, .intact), (.new, .empty), (.new, .gone): true
@@ -33,7 +33,7 @@ extension Executor {
                 .foreign,
                 "cannot start \(name): its directory changed after the start was planned "
                     + "(\(found))",
-                at: volumes.location(of: name)
+                at: memberData.location(of: name)
             )
         }
         if let pending = try await provide(for: member, launch, record) {
@@ -41,10 +41,10 @@ extension Executor {
             if member.launch != recorded { try await changeMembers(&record) { _ in } }
             return .notYet(pending)
         }
-        try await volumes.stamp(name, in: record)
+        try await memberData.stamp(name, in: record)
         let executable = try await binary(for: name, launch, record)
         if found == .intact, !launch.isEmbedded {
-            try await volumes.verifyWAL(of: name, binary: executable.reference, in: record)
+            try await memberData.verifyWAL(of: name, binary: executable.reference, in: record)
         }
         if let pinned = executable.replacement?.pinned {
             try await changeMembers(&record) {
@@ -120,7 +120,7 @@ extension Executor {
         _ record: inout ClusterRecord
     ) async throws(OperatorError) -> Outcome {
         guard await volumes.state(of: name, in: record) == .empty else { return .unchanged }
-        try await volumes.checkUnused(name)
+        try await memberData.checkUnused(name)
         try await change(&record) { $0.update(name) { $0.launched = false } }
         return .done
     }

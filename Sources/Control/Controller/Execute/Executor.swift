@@ -6,7 +6,13 @@ package import Planning
 package struct Executor: Sendable {
     let records: any Records
     let runtime: any Runtime
-    let volumes: any Volumes
+    let placement: any Placement
+    let volumes: any VolumeReader
+    let storage: any ClusterStorage
+    let memberData: any MemberData
+    let volumeTrash: any VolumeTrash
+    let salvager: any Salvager
+    let seedBuilder: any SeedBuilder
     let members: any Members
     let programs: any ProgramStore
     /// Nil if the runtime supports no TLS.
@@ -21,7 +27,7 @@ package struct Executor: Sendable {
 
     package init(
         records: any Records,
-        runtime: any Runtime,
+        runtime: any Runtime & Placement,
         volumes: any Volumes,
         members: any Members,
         programs: any ProgramStore,
@@ -33,7 +39,13 @@ package struct Executor: Sendable {
     ) {
         self.records = records
         self.runtime = runtime
+        placement = runtime
         self.volumes = volumes
+        storage = volumes
+        memberData = volumes
+        volumeTrash = volumes
+        salvager = volumes
+        seedBuilder = volumes
         self.members = members
         self.programs = programs
         self.certificates = certificates
@@ -93,13 +105,13 @@ package struct Executor: Sendable {
             guard record == nil else { return .unchanged }
             rebuilt.latchDefaults()
             try await records.save(rebuilt)
-            await runtime.reserve(rebuilt)
+            await placement.reserve(rebuilt)
             record = rebuilt
             return .done
         default:
             guard var current = record else {
                 let what = "cannot \(step): no cluster record"
-                throw OperatorError(.state, what, at: volumes.location)
+                throw OperatorError(.state, what, at: storage.location)
             }
             // The caller gets what the step has saved, even if the step then fails.
             var isDiscarded = false
@@ -130,10 +142,10 @@ package struct Executor: Sendable {
         case .restart(let name): return try await stop([name], gracePeriod: .seconds(3))
 
         case .discard:
-            let place = try await volumes.discard(record)
-            await runtime.release(uid: record.uid)
+            let place = try await volumeTrash.discard(record)
+            await placement.release(uid: record.uid)
             return .discarded(to: place)
-        case .purge(let trash): try await volumes.purge(trash)
+        case .purge(let trash): try await volumeTrash.purge(trash)
         case .putAside(let name, let place):
             return try await moveData(of: name, from: place, to: aside(name), record)
         case .putBack(let name, let place):
@@ -215,10 +227,10 @@ package struct Executor: Sendable {
         to target: String,
         _ record: ClusterRecord
     ) async throws(OperatorError) -> Outcome {
-        guard try await volumes.move(name, from: source, to: target, in: record) else {
+        guard try await memberData.move(name, from: source, to: target, in: record) else {
             return .unchanged
         }
-        return .changed(from: volumes.location(of: source), to: volumes.location(of: target))
+        return .changed(from: memberData.location(of: source), to: memberData.location(of: target))
     }
 
     /// Saves a change of the record. `record` keeps its value if the save fails.
@@ -238,7 +250,7 @@ package struct Executor: Sendable {
         _ body: (inout ClusterRecord) -> Void
     ) async throws(OperatorError) {
         try await change(&record, body)
-        for problem in await volumes.updateCopies(of: record) {
+        for problem in await storage.updateCopies(of: record) {
             logger.warning(
                 "cannot update a member's copy of the cluster record",
                 metadata: ["error": "\(problem)"]

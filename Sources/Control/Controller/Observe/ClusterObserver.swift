@@ -20,6 +20,7 @@ final class ClusterObserver {
     }
 
     private let runtime: any Runtime
+    private let adoptionSource: (any AdoptionSource)?
     private let volumes: any VolumeReader
     private let replacedData: (any ReplacedData)?
     private let members: any Members
@@ -32,6 +33,7 @@ final class ClusterObserver {
 
     init(
         runtime: any Runtime,
+        adoptionSource: (any AdoptionSource)?,
         volumes: any VolumeReader,
         replacedData: (any ReplacedData)?,
         members: any Members,
@@ -41,6 +43,7 @@ final class ClusterObserver {
         clocks: Clocks
     ) {
         self.runtime = runtime
+        self.adoptionSource = adoptionSource
         self.volumes = volumes
         self.replacedData = replacedData
         self.members = members
@@ -89,7 +92,7 @@ final class ClusterObserver {
         seen.seedAbsence = await volumes.seedAbsence(of: record)
 
         if let adoption = record.adoption, adoption.stage != .complete {
-            seen.adoption = await runtime.adoptionSource?.observe(adoption)
+            seen.adoption = await adoptionSource?.observe(adoption)
         }
 
         if memberHistories.isEmpty {

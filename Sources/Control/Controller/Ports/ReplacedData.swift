@@ -20,8 +20,3 @@ package protocol ReplacedData: Sendable {
     /// Marks the data of members that were kept for the snapshot as retired, where it can.
     func retire(_ released: ReplacedCluster, in record: ClusterRecord) async
 }
-
-extension ReplacedData {
-    /// By default, no member is kept: the trash can be read without it.
-    package func retire(_ released: ReplacedCluster, in record: ClusterRecord) async {}
-}

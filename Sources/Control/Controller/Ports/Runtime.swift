@@ -1,10 +1,8 @@
 package import ClusterAPI
 package import Planning
 
-/// Gives the members of one cluster their addresses, and runs them.
-package protocol Runtime: Sendable {
-    // MARK: - Addresses
-
+/// Gives the members of one cluster their addresses, or finds those of members to adopt.
+package protocol Placement: Sendable {
     /// Chooses addresses for the first members of a new cluster.
     func place(
         members count: Int,
@@ -35,7 +33,10 @@ package protocol Runtime: Sendable {
 
     /// Nil if the runtime has no StatefulSets.
     var adoptionSource: (any AdoptionSource)? { get }
+}
 
+/// Runs the members of one cluster.
+package protocol Runtime: Sendable {
     // MARK: - Observing
 
     /// Finds members that are already running. Called once before each observation.
@@ -86,10 +87,6 @@ package protocol Runtime: Sendable {
     ///
     /// - Returns: A description of what was signaled, for the journal; nil if nothing was.
     func stop(_ member: String, gracePeriod: Duration) async throws(OperatorError) -> String?
-}
-
-extension Runtime {
-    package var adoptionSource: (any AdoptionSource)? { nil }
 }
 
 /// What runs for one member.

@@ -10,7 +10,7 @@ package protocol StandbyData: Sendable {
         in record: ClusterRecord
     ) async throws(OperatorError) -> StandbyPoint?
 
-    /// Turns the data into the data directory of the record's only member, as `Volumes.seed` does
-    /// with a snapshot. Throws unless it is at `point`.
+    /// Turns the data into the data directory of the record's only member, as `SeedBuilder.seed`
+    /// does with a snapshot. Throws unless it is at `point`.
     func promote(_ point: StandbyPoint, in record: ClusterRecord) async throws(OperatorError)
 }

@@ -32,14 +32,6 @@ package protocol VolumeReader: Sendable {
     func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool
 }
 
-extension VolumeReader {
-    /// By default, trash is kept until space is short.
-    package func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] { [] }
-
-    /// By default, the seed takes the place of an old member.
-    package func seedAbsence(of record: ClusterRecord) async -> Absence? { nil }
-}
-
 package struct VolumeObservation: Hashable, Sendable, Codable {
     package var state: DirectoryState
     /// Why the data counts as in use although the runtime has no process for it.
@@ -65,20 +57,20 @@ package struct Leftovers: Hashable, Sendable {
     package init() {}
 }
 
-/// Keeps the members' data. No method moves, writes or deletes data that a process uses (safety
-/// rule 12, proven stopped), and each can be repeated after a crash.
-package protocol Volumes: VolumeReader {
-    /// Upkeep of what the runtime keeps around the members, such as files or Pods, before each
-    /// observation. It stops no serving voter, and deletes no member's data.
-    func maintain(_ record: ClusterRecord) async
+/// Every port for the members' data, for a type that implements them all. No method moves, writes
+/// or deletes data that a process uses (safety rule 12, proven stopped), and each can be repeated
+/// after a crash.
+package typealias Volumes = VolumeReader & ClusterStorage & MemberData & VolumeTrash & Salvager
+    & SeedBuilder
 
+/// The storage of a cluster as a whole.
+package protocol ClusterStorage: Sendable {
     /// Where the cluster's data is, for messages.
     var location: String { get }
 
-    /// Where a member's data is, for messages.
-    func location(of member: String) -> String
-
-    // MARK: - Creating
+    /// Upkeep of what the runtime keeps around the members, such as files or Pods, before each
+    /// observation. It stops no serving voter, and deletes no member's data.
+    func maintain(_ record: ClusterRecord) async
 
     /// The uids of deleted clusters that had this one's name; nil if there are none. Throws if
     /// there is data of one that is not known to be deleted (safety rule 11).
@@ -90,14 +82,18 @@ package protocol Volumes: VolumeReader {
     /// The disks that the spec names and that cannot take a new member now.
     func missingDisks(of spec: ClusterSpec) async -> [String]
 
-    /// Creates the member's volume if necessary, and writes its identity and the record to it.
-    func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError)
-
     /// Updates the members' copies of the record, and returns the failures. They matter only if
     /// the record itself is lost.
     func updateCopies(of record: ClusterRecord) async -> [OperatorError]
+}
 
-    // MARK: - Checking
+/// Prepares, checks and marks one member's data.
+package protocol MemberData: Sendable {
+    /// Where a member's data is, for messages.
+    func location(of member: String) -> String
+
+    /// Creates the member's volume if necessary, and writes its identity and the record to it.
+    func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError)
 
     /// Throws unless it is proven that no process uses the data, even one that the runtime cannot
     /// see.
@@ -119,8 +115,6 @@ package protocol Volumes: VolumeReader {
     /// Marks the data as corrupt, so that no later operator starts a member on it.
     func markDamaged(_ member: String, because reason: String) async throws(OperatorError)
 
-    // MARK: - Moving and deleting
-
     /// Moves a member's misplaced data from the place of `source` to the free place of `target`.
     ///
     /// - Returns: False if the data is not at `source` any more.
@@ -130,21 +124,29 @@ package protocol Volumes: VolumeReader {
         to target: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> Bool
+}
 
+/// Moves data to the trash, and deletes it from there.
+package protocol VolumeTrash: Sendable {
     /// - Returns: The data's place in the trash; nil if there was no data left.
     func moveToTrash(
         _ member: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> String?
 
+    /// Marks the data of the members that a recovery replaced, so that none can start on it, and
+    /// moves it to the trash.
+    func retireOldMembers(of record: ClusterRecord) async throws(OperatorError)
+
     /// Moves the whole cluster to the trash, with its record, and returns its place there.
     func discard(_ record: ClusterRecord) async throws(OperatorError) -> String
 
     /// Deletes data from the trash. What cannot be deleted is left out of `space` for a while.
     func purge(_ trash: String) async throws(OperatorError)
+}
 
-    // MARK: - Recovery
-
+/// Takes snapshots of the data that a recovery or restore replaces.
+package protocol Salvager: Sendable {
     /// Throws unless there is free space for a recovery from this member (safety rule 9).
     func checkSpaceToSalvage(_ member: String) async throws(OperatorError)
 
@@ -154,6 +156,22 @@ package protocol Volumes: VolumeReader {
     /// - Parameter etcd: The member's binary; nil for an embedded member.
     func salvage(_ member: String, etcd: String?) async throws(OperatorError) -> Recovery.Salvaged
 
+    /// Takes what a recovery still needs from the volumes of members that are to lose their Pods.
+    func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
+
+    /// Hands the snapshot that a restore salvaged, if any, to the next backup, or a deferred
+    /// salvage to `replacedData` (safety rule 8).
+    func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError)
+
+    /// Deletes what `salvage` made. If a process still uses it, stops that and returns false.
+    func clearRecoveryWork() async throws(OperatorError) -> Bool
+
+    /// Nil if the trash cannot be read, so that a restore saves the old data before it builds.
+    var replacedData: (any ReplacedData)? { get }
+}
+
+/// Builds the data of a new cluster's first member.
+package protocol SeedBuilder: Sendable {
     /// Creates the data of a new cluster's only member. Throws as `salvage` does.
     ///
     /// Authentication in the data follows `record.restoredAuth(of:)`. Managed users get the
@@ -167,46 +185,15 @@ package protocol Volumes: VolumeReader {
         in record: ClusterRecord
     ) async throws(OperatorError)
 
-    /// Marks the data of the members that a recovery replaced, so that none can start on it, and
-    /// moves it to the trash.
-    func retireOldMembers(of record: ClusterRecord) async throws(OperatorError)
-
-    /// Nil if the trash cannot be read, so that a restore saves the old data before it builds.
-    var replacedData: (any ReplacedData)? { get }
-
-    /// Nil if the runtime supports no standby.
-    var standbyData: (any StandbyData)? { get }
-
-    /// Hands the snapshot that a restore salvaged, if any, to the next backup, or a deferred
-    /// salvage to `replacedData` (safety rule 8).
-    func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError)
-
-    /// Deletes what `salvage` made. If a process still uses it, stops that and returns false.
-    func clearRecoveryWork() async throws(OperatorError) -> Bool
-
     /// Deletes what `seed` made. If a process still uses it, stops that and returns false.
     func clearSeed(_ member: String) async throws(OperatorError) -> Bool
 
     /// Like `clearSeed`, and gives up the place of a reserved seed for good.
     func releaseSeed(_ member: String) async throws(OperatorError) -> Bool
 
-    /// Takes what a recovery still needs from the volumes of members that are to lose their Pods.
-    func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
-
     /// Deletes the operator's copies of the snapshot that a finished recovery may have fetched.
     func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError)
-}
 
-extension Volumes {
-    package var replacedData: (any ReplacedData)? { nil }
-
-    package var standbyData: (any StandbyData)? { nil }
-
-    package func releaseSeed(_ member: String) async throws(OperatorError) -> Bool {
-        try await clearSeed(member)
-    }
-
-    /// By default, a volume can be read without its member.
-    package func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
-    {}
+    /// Nil if the runtime supports no standby.
+    var standbyData: (any StandbyData)? { get }
 }

@@ -44,7 +44,7 @@ extension Executor {
             record = next
             return
         }
-        if volumes.replacedData != nil { recovery.deferred = DeferredSalvage(for: prepared, seen) }
+        if salvager.replacedData != nil { recovery.deferred = DeferredSalvage(for: prepared, seen) }
         let voters = ClusterView(record, seen).presumedVoters.map(\.name)
         try await changeMembers(&record) { record in
             record.restores = (record.restores ?? []) + [entry]
@@ -62,7 +62,7 @@ extension Executor {
         if record.recovery?.salvaged != nil || record.recovery?.deferred != nil {
             try await changeMembers(&record) { $0.abandonSurvivor() }
         }
-        guard try await volumes.clearRecoveryWork() else { return busy }
+        guard try await salvager.clearRecoveryWork() else { return busy }
         let restore = record.recovery?.restore?.id
         try await changeMembers(&record) { record in
             if seen.seedAbsence != nil { record.reservedSeed?.stoppedFor = restore }
@@ -130,7 +130,7 @@ extension Executor {
                 let what = "\(member.name)'s directory changed since it was last observed"
                 return .notYet("\(what) (\(state))")
             }
-            if state == .intact { try await volumes.checkMovable(member.name) }
+            if state == .intact { try await memberData.checkMovable(member.name) }
         }
         return nil
     }
@@ -138,23 +138,23 @@ extension Executor {
     func salvage(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
         guard let source = record.recovery?.source, let member = record.member(source.survivor)
         else {
-            throw OperatorError(.state, "no surviving member was selected", at: volumes.location)
+            throw OperatorError(.state, "no surviving member was selected", at: storage.location)
         }
         let name = member.name
-        guard try await volumes.clearRecoveryWork() else {
+        guard try await salvager.clearRecoveryWork() else {
             return .notYet("a process from the previous attempt has not exited yet")
         }
         let state = await volumes.state(of: name, in: record)
         guard state == .intact else { return .notYet("\(name)'s directory has changed (\(state))") }
-        try await volumes.checkMovable(name)
-        try await volumes.checkSpaceToSalvage(name)
+        try await memberData.checkMovable(name)
+        try await salvager.checkSpaceToSalvage(name)
         var etcd: String?
         if let launch = member.launch, !launch.isEmbedded {
             etcd = try await binary(for: name, launch, record).reference
         }
         let snapshot: Recovery.Salvaged
         do throws(OperatorError) {
-            snapshot = try await volumes.salvage(name, etcd: etcd)
+            snapshot = try await salvager.salvage(name, etcd: etcd)
         } catch {
             // A tool that was killed because the operator is exiting says nothing about the data.
             if error.code == .process, !Task.isCancelled {
@@ -162,7 +162,10 @@ extension Executor {
                 try await changeMembers(&record) { $0.countFailedSalvage(failure) }
             }
             guard error.code == .damaged else { throw error }
-            try await volumes.markDamaged(name, because: "cannot snapshot its data: \(error.what)")
+            try await memberData.markDamaged(
+                name,
+                because: "cannot snapshot its data: \(error.what)"
+            )
             return .notYet("\(name)'s data is damaged: \(error)")
         }
         let reported = await highestReportedRevision()
@@ -193,7 +196,7 @@ extension Executor {
                 return .notYet("a recovery process has not exited yet")
             }
         }
-        if let damage { try await volumes.markDamaged(name, because: damage) }
+        if let damage { try await memberData.markDamaged(name, because: damage) }
         try await changeMembers(&record) { $0.abandonSurvivor() }
         let state = seen.member(name)?.directory ?? .gone
         let why = damage ?? "its directory has changed (\(state))"
@@ -226,16 +229,18 @@ extension Executor {
 
     func retireOld(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
         guard let recovery = record.recovery else { return .unchanged }
-        try await volumes.retireOldMembers(of: record)
+        try await volumeTrash.retireOldMembers(of: record)
         // The salvaged snapshot is among the recovery's work, which is deleted next.
-        try await volumes.keepSafetyBackup(of: record)
-        guard try await volumes.clearRecoveryWork() else {
+        try await salvager.keepSafetyBackup(of: record)
+        guard try await salvager.clearRecoveryWork() else {
             return .notYet("a recovery process has not exited yet")
         }
         // Clients wait only for a switch then, and the snapshot is deleted once they are served.
-        if recovery.deferred == nil { try await volumes.clearFetchedSnapshot(of: recovery.restore) }
+        if recovery.deferred == nil {
+            try await seedBuilder.clearFetchedSnapshot(of: recovery.restore)
+        }
         try await changeMembers(&record) { $0.finishRecovery() }
-        await runtime.reserve(record)
+        await placement.reserve(record)
         return .done
     }
 

@@ -6,7 +6,7 @@ extension Executor {
         replacedBy restore: String,
         _ record: ClusterRecord
     ) async throws(OperatorError) -> Outcome {
-        guard let data = volumes.replacedData,
+        guard let data = salvager.replacedData,
             let saved = try await data.saveData(replacedBy: restore, in: record)
         else { return .unchanged }
         return .changed(
@@ -19,7 +19,7 @@ extension Executor {
         replacedBy restore: String,
         _ record: inout ClusterRecord
     ) async throws(OperatorError) -> Outcome {
-        guard let data = volumes.replacedData else { return .unchanged }
+        guard let data = salvager.replacedData else { return .unchanged }
         try await data.skipData(replacedBy: restore)
         try await releaseMembers(replacedBy: restore, &record)
         return .done
@@ -33,6 +33,6 @@ extension Executor {
         var changed = record
         guard let released = changed.releaseMembers(replacedBy: restore) else { return }
         try await changeMembers(&record) { $0 = changed }
-        await volumes.replacedData?.retire(released, in: record)
+        await salvager.replacedData?.retire(released, in: record)
     }
 }

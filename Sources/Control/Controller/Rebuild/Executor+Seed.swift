@@ -19,17 +19,17 @@ extension Executor {
         do throws(OperatorError) {
             let token = record.successorToken(nonce: newUID())
             guard let seed = record.successor(like: model, token: token)?.members.first else {
-                throw OperatorError(.state, "\(model) has no configuration", at: volumes.location)
+                throw OperatorError(.state, "\(model) has no configuration", at: storage.location)
             }
             guard try await clearSeed(name) else {
                 let what = "a process from the previous attempt has not exited yet"
-                throw OperatorError(.process, what, at: volumes.location(of: name))
+                throw OperatorError(.process, what, at: memberData.location(of: name))
             }
             let probed = seen.members.compactMap(\.probe.revision).max() ?? 0
             let reached = max(probed, await highestReportedRevision())
             let snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
             let accounts = try await saveRootUsers(of: record)
-            try await volumes.seed(seed, from: snapshot, token: token, in: record)
+            try await seedBuilder.seed(seed, from: snapshot, token: token, in: record)
             let revision = snapshot.revision + snapshot.bump
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
             let recipe = SeedRecipe(seed, token: token, in: record)
@@ -57,7 +57,7 @@ extension Executor {
     func releaseSeed(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
         guard let name = record.reservedSeedName else { return .unchanged }
         memory.forgetSeed()
-        guard try await volumes.releaseSeed(name) else {
+        guard try await seedBuilder.releaseSeed(name) else {
             return .notYet("a process that was building \(name) has not exited yet")
         }
         try await changeMembers(&record) { $0.reservedSeed = nil }
@@ -65,7 +65,7 @@ extension Executor {
     }
 
     func makeRoom(of names: [String], _ record: inout ClusterRecord) async throws(OperatorError) {
-        try await volumes.evacuate(names, in: record)
+        try await salvager.evacuate(names, in: record)
         let room = Recovery.Room(members: names, at: clocks.wallNow())
         try await changeMembers(&record) { $0.recovery?.room = room }
     }
@@ -80,7 +80,7 @@ extension Executor {
             let seed = record.successor(from: source)?.members.first
         else {
             let what = "the recovery has no snapshot to start from"
-            throw OperatorError(.state, what, at: volumes.location)
+            throw OperatorError(.state, what, at: storage.location)
         }
         try await saveRootUsers(of: record)
         guard try await clearSeed(seed.name) else {
@@ -110,7 +110,7 @@ extension Executor {
         let seed = next.members[0]
         // Only until the new cluster is recorded can the restore be canceled (safety rule 8).
         if recovery.room?.members.contains(source.survivor) != true {
-            try await volumes.evacuate([source.survivor], in: record)
+            try await salvager.evacuate([source.survivor], in: record)
         }
         // An unreadable status only lowers what is known to be lost.
         let status = try? await records.status()
@@ -121,7 +121,7 @@ extension Executor {
         let before = record.clusterID
         try await changeMembers(&record) { $0 = next }
         memory.forgetSeed()
-        await runtime.reserve(record)
+        await placement.reserve(record)
         let caveats =
             "; log entries not known to be committed were kept (\(source.undecided)); "
             + "entries held only by the lost members are gone"
@@ -141,7 +141,7 @@ extension Executor {
         _ record: inout ClusterRecord
     ) async throws(OperatorError) {
         do throws(OperatorError) {
-            try await volumes.seed(seed, from: snapshot, token: token, in: record)
+            try await seedBuilder.seed(seed, from: snapshot, token: token, in: record)
         } catch {
             let isDamage = error.code == .damaged
             if record.recovery?.canFallBackToSurvivor == true, isDamage || error.code == .process,
@@ -165,6 +165,6 @@ extension Executor {
 
     private func clearSeed(_ name: String) async throws(OperatorError) -> Bool {
         memory.forgetSeed()
-        return try await volumes.clearSeed(name)
+        return try await seedBuilder.clearSeed(name)
     }
 }

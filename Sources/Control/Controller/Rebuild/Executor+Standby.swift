@@ -5,7 +5,7 @@ import Planning
 extension Executor {
     private var standbyData: any StandbyData {
         get throws(OperatorError) {
-            if let data = volumes.standbyData { return data }
+            if let data = seedBuilder.standbyData { return data }
             throw OperatorError(.refused, "this runtime supports no standby", at: "spec.standby")
         }
     }
@@ -19,7 +19,7 @@ extension Executor {
         let update = fetched?.standby
         let point: StandbyPoint?
         do throws(OperatorError) {
-            if update?.isSnapshot == true { try await volumes.stamp(member, in: record) }
+            if update?.isSnapshot == true { try await memberData.stamp(member, in: record) }
             point = try await standbyData.stage(fetched, for: member, in: record)
         } catch {
             memory.recordStandbyFailure(error, at: clocks.wallNow())
@@ -66,7 +66,7 @@ extension Executor {
             promoted = next
             promoted.finishPromotion()
         }
-        await runtime.reserve(record)
+        await placement.reserve(record)
         let source = record.restores?.last?.source ?? ""
         return .changed(from: source, to: "cluster \(record.clusterID)")
     }
