@@ -48,18 +48,6 @@ extension EtcdClient {
         return try await call("Cluster/MemberPromote", request, timeout: timeout)
     }
 
-    /// Tells the cluster that a member listens for its peers on other URLs.
-    package func memberUpdate(
-        _ id: MemberID,
-        peerURLs: [String],
-        timeout: TimeAmount = EtcdClient.defaultTimeout
-    ) async throws(EtcdClientError) -> MemberUpdateResponse {
-        var request = MemberUpdateRequest()
-        request.id = id.rawValue
-        request.peerUrls = peerURLs
-        return try await call("Cluster/MemberUpdate", request, timeout: timeout)
-    }
-
     private func add(
         _ peerURLs: [String],
         isLearner: Bool,

@@ -26,13 +26,6 @@ package struct StatusField: Sendable {
             case .list: "[]object"
             }
         }
-
-        package var isGroup: Bool {
-            switch self {
-            case .object, .list: true
-            case .boolean, .integer, .text, .choice, .time, .texts: false
-            }
-        }
     }
 
     package let path: FieldPath
