@@ -94,7 +94,7 @@ package actor ClusterWorker {
             runtime: executor.runtime,
             adoptionSource: executor.placement.adoptionSource,
             volumes: executor.volumes,
-            replacedData: executor.salvager.replacedData,
+            replacedData: executor.replacedData,
             members: executor.members,
             backups: backups,
             fleet: fleet,

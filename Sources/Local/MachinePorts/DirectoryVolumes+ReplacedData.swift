@@ -8,8 +8,6 @@ import StateFiles
 import Synchronization
 
 extension DirectoryVolumes: ReplacedData {
-    package var replacedData: (any ReplacedData)? { self }
-
     /// Apart from a recovery's work directory, because another restore may begin meanwhile.
     private var savingDirectory: String { directory.path + "/saving" }
 

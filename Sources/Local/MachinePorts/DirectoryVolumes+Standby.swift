@@ -13,8 +13,6 @@ import StateFiles
 ///     standby/point.json    its `StandbyPoint`; the revision in the store takes precedence
 ///     standby.new/          the same, while a full backup is loaded; point.json is written last
 extension DirectoryVolumes: StandbyData {
-    package var standbyData: (any StandbyData)? { self }
-
     private func standbyPath(of member: String) -> String {
         directory.member(member).path + "/standby"
     }

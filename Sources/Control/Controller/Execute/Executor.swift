@@ -13,6 +13,8 @@ package struct Executor: Sendable {
     let volumeTrash: any VolumeTrash
     let salvager: any Salvager
     let seedBuilder: any SeedBuilder
+    let replacedData: any ReplacedData
+    let standbyData: any StandbyData
     let members: any Members
     let programs: any ProgramStore
     /// Nil if the runtime supports no TLS.
@@ -46,6 +48,8 @@ package struct Executor: Sendable {
         volumeTrash = volumes
         salvager = volumes
         seedBuilder = volumes
+        replacedData = volumes
+        standbyData = volumes
         self.members = members
         self.programs = programs
         self.certificates = certificates

@@ -22,7 +22,7 @@ final class ClusterObserver {
     private let runtime: any Runtime
     private let adoptionSource: (any AdoptionSource)?
     private let volumes: any VolumeReader
-    private let replacedData: (any ReplacedData)?
+    private let replacedData: any ReplacedData
     private let members: any Members
     private let backups: (any BackupReader)?
     private let fleet: Fleet
@@ -35,7 +35,7 @@ final class ClusterObserver {
         runtime: any Runtime,
         adoptionSource: (any AdoptionSource)?,
         volumes: any VolumeReader,
-        replacedData: (any ReplacedData)?,
+        replacedData: any ReplacedData,
         members: any Members,
         backups: (any BackupReader)?,
         fleet: Fleet,
@@ -85,7 +85,7 @@ final class ClusterObserver {
         seen.space = space.own
         seen.disks = space.others
         seen.expiredTrash = await volumes.expiredTrash(of: record)
-        seen.unsavedData = await replacedData?.unsavedData()
+        seen.unsavedData = await replacedData.unsavedData()
         seen.backups = await backups?.observe(seen.spec.backup)
         seen.backupsAbsence = await backups?.absence()
         seen.prepared = await backups?.preparedRestore()

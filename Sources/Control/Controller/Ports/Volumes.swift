@@ -61,7 +61,7 @@ package struct Leftovers: Hashable, Sendable {
 /// or deletes data that a process uses (safety rule 12, proven stopped), and each can be repeated
 /// after a crash.
 package typealias Volumes = VolumeReader & ClusterStorage & MemberData & VolumeTrash & Salvager
-    & SeedBuilder
+    & SeedBuilder & ReplacedData & StandbyData
 
 /// The storage of a cluster as a whole.
 package protocol ClusterStorage: Sendable {
@@ -160,14 +160,11 @@ package protocol Salvager: Sendable {
     func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
 
     /// Hands the snapshot that a restore salvaged, if any, to the next backup, or a deferred
-    /// salvage to `replacedData` (safety rule 8).
+    /// salvage to `ReplacedData` (safety rule 8).
     func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError)
 
     /// Deletes what `salvage` made. If a process still uses it, stops that and returns false.
     func clearRecoveryWork() async throws(OperatorError) -> Bool
-
-    /// Nil if the trash cannot be read, so that a restore saves the old data before it builds.
-    var replacedData: (any ReplacedData)? { get }
 }
 
 /// Builds the data of a new cluster's first member.
@@ -193,7 +190,4 @@ package protocol SeedBuilder: Sendable {
 
     /// Deletes the operator's copies of the snapshot that a finished recovery may have fetched.
     func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError)
-
-    /// Nil if the runtime supports no standby.
-    var standbyData: (any StandbyData)? { get }
 }

@@ -44,7 +44,7 @@ extension Executor {
             record = next
             return
         }
-        if salvager.replacedData != nil { recovery.deferred = DeferredSalvage(for: prepared, seen) }
+        recovery.deferred = DeferredSalvage(for: prepared, seen)
         let voters = ClusterView(record, seen).presumedVoters.map(\.name)
         try await changeMembers(&record) { record in
             record.restores = (record.restores ?? []) + [entry]

@@ -6,8 +6,7 @@ extension Executor {
         replacedBy restore: String,
         _ record: ClusterRecord
     ) async throws(OperatorError) -> Outcome {
-        guard let data = salvager.replacedData,
-            let saved = try await data.saveData(replacedBy: restore, in: record)
+        guard let saved = try await replacedData.saveData(replacedBy: restore, in: record)
         else { return .unchanged }
         return .changed(
             from: "the data of \(saved.member) in the trash",
@@ -19,8 +18,7 @@ extension Executor {
         replacedBy restore: String,
         _ record: inout ClusterRecord
     ) async throws(OperatorError) -> Outcome {
-        guard let data = salvager.replacedData else { return .unchanged }
-        try await data.skipData(replacedBy: restore)
+        try await replacedData.skipData(replacedBy: restore)
         try await releaseMembers(replacedBy: restore, &record)
         return .done
     }
@@ -33,6 +31,6 @@ extension Executor {
         var changed = record
         guard let released = changed.releaseMembers(replacedBy: restore) else { return }
         try await changeMembers(&record) { $0 = changed }
-        await salvager.replacedData?.retire(released, in: record)
+        await replacedData.retire(released, in: record)
     }
 }

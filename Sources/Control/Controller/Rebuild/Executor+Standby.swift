@@ -3,12 +3,7 @@ import Planning
 
 /// The steps of a standby.
 extension Executor {
-    private var standbyData: any StandbyData {
-        get throws(OperatorError) {
-            if let data = seedBuilder.standbyData { return data }
-            throw OperatorError(.refused, "this runtime supports no standby", at: "spec.standby")
-        }
-    }
+    
 
     /// Runs beside reconciles, and changes nothing but the standby's data.
     func stageStandby(

@@ -9,8 +9,6 @@ extension PodRuntime: ReplacedData {
     /// How many attempts wait for every member, since any of them may have the newest data.
     private static let patientAttempts = 3
 
-    package var replacedData: (any ReplacedData)? { self }
-
     package func unsavedData() async -> UnsavedData? {
         guard let restore = record.withLock({ $0?.replaced?.first?.restore }) else { return nil }
         return saves.withLock { $0[restore] } ?? UnsavedData(restore: restore)

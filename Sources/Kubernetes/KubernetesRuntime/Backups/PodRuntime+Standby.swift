@@ -5,8 +5,6 @@ import Synchronization
 
 /// A standby: each fetched file goes from the work Pod to the only member's Pod.
 extension PodRuntime: StandbyData {
-    package var standbyData: (any StandbyData)? { self }
-
     package func stage(
         _ fetched: PreparedRestore?,
         for member: String,
