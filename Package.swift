@@ -437,6 +437,14 @@ for target in package.targets where requestPath.contains(target.name) {
     target.swiftSettings = [.unsafeFlags(flags, .when(configuration: .release))]
 }
 
+// The operator mostly waits, and its commands run once. Both compile much faster this way.
+for target in control + backups + local + kubernetes {
+    target.swiftSettings = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+}
+for target in package.targets where ["etcd-operator", "AdoptionPlan"].contains(target.name) {
+    target.swiftSettings = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+}
+
 for target in package.targets where target.type != .system && target.name != "EtcdProto" {
     if target.type == .plugin { continue }  // SwiftPM allows no settings on a plugin.
     target.swiftSettings = settings + (target.swiftSettings ?? [])

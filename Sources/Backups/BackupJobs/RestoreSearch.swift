@@ -15,7 +15,7 @@ enum RestoreSource {
     case data(String)
     case web(WebFile)
     /// With the spec by which it is found and opened.
-    case backup(Backup, BackupSeries, ClusterSpec.Backup, LogTarget?)
+    indirect case backup(Backup, BackupSeries, ClusterSpec.Backup, LogTarget?)
 
     /// A snapshot file, a member's directory or its data directory.
     init(path: String, on disk: any Disk) throws(OperatorError) {

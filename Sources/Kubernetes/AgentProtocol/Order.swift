@@ -8,7 +8,7 @@ package import Planning
 ///
 /// Agents outlive operator upgrades, and the names of cases and labels are JSON keys. So nothing is
 /// renamed or removed, and new values are optional.
-package enum Order: Sendable, Codable {
+package indirect enum Order: Sendable, Codable {
     /// Sets `process`. Needs a stamped volume.
     case start(arguments: [String], state: InitialState)
     /// Sets `process` if a signal was sent. Also prevents unasked restarts.

@@ -30,7 +30,7 @@ package protocol WorkConnection: Sendable {
 
 /// What the operator asks a work Pod's agent to do. Each order can be repeated, and needs an
 /// earlier `observeWork`. As for `Order`, nothing is renamed or removed.
-package enum WorkOrder: Sendable, Codable {
+package indirect enum WorkOrder: Sendable, Codable {
     /// Sets `job`, and returns at once. If the same job is running, that one is named; if another
     /// of its kind is, the error is `.locked`.
     case startJob(job: BackgroundJob)

@@ -5,9 +5,9 @@ extension ClusterSpec {
         package var schedule: Schedule?
         /// A name of the time zone database, by which the schedule goes.
         package var timeZone = "UTC"
-        package var store = Store()
+        @Shared package var store = Store()
         package var retention = Retention()
-        package var secondary = Secondary()
+        @Shared package var secondary = Secondary()
         /// A file with the keys that backups are sealed with; nil: they are not.
         package var keyFile: String?
         package var keySecretRef: SecretRef?

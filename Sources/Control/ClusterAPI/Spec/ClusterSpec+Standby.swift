@@ -4,7 +4,7 @@ extension ClusterSpec {
         /// The source, as `name` or `namespace/name`.
         package var cluster = ""
         /// Where the source's backups are; empty for `spec.backup.store`. It is only read.
-        package var store = Backup.Store()
+        @Shared package var store = Backup.Store()
         /// The source's encryption keys; both nil for those of `spec.backup`.
         package var keyFile: String?
         package var keySecretRef: Backup.SecretRef?

@@ -5,17 +5,17 @@ package struct ClusterSpec: Hashable, Sendable {
     /// Voting members wanted, 0 to 9; 0 keeps the data and runs nothing.
     package var replicas = 3
     package var engine = Engine.embedded(compatibility: nil)
-    package var storage = Storage()
-    package var settings = Settings()
+    @Shared package var storage = Storage()
+    @Shared package var settings = Settings()
     package var network = Network()
-    package var tls = TLS()
-    package var auth = Auth()
+    @Shared package var tls = TLS()
+    @Shared package var auth = Auth()
     package var healing = Healing()
     package var maintenance = Maintenance()
     package var upgrade = Upgrade()
-    package var pod = Pod()
-    package var workPod = WorkPod()
-    package var service = Service()
+    @Shared package var pod = Pod()
+    @Shared package var workPod = WorkPod()
+    @Shared package var service = Service()
     package var networkPolicy = NetworkPolicy()
     /// The members' image; nil for the operator's, as of their creation or last restart.
     package var image: String?
@@ -24,10 +24,10 @@ package struct ClusterSpec: Hashable, Sendable {
     /// Of every object that the operator creates for the cluster.
     package var commonLabels: [String: String] = [:]
     package var commonAnnotations: [String: String] = [:]
-    package var backup = Backup()
+    @Shared package var backup = Backup()
     /// What the cluster is to be put back to, once; nil: nothing.
-    package var restore: Restore?
-    package var standby: Standby?
+    @Shared package var restore: Restore?
+    @Shared package var standby: Standby?
     /// True: the operator observes and reports, and changes nothing.
     package var paused = false
     /// The client URL of a member of a cluster that runs already, and becomes this one.

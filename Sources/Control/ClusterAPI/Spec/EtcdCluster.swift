@@ -6,9 +6,9 @@ package struct EtcdCluster: Resource {
     package static let shortNames = ["ec"]
 
     package var metadata: Metadata
-    package var spec: ClusterSpec
+    @Shared package var spec: ClusterSpec
     /// Nil until the operator has looked at the cluster once.
-    package var status: ClusterStatus?
+    @Shared package var status: ClusterStatus?
 
     package init(metadata: Metadata, spec: ClusterSpec, status: ClusterStatus? = nil) {
         self.metadata = metadata

@@ -34,23 +34,23 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var members: [MemberStatus]
     package var plan: PlanStatus?
     /// Nil where the spec names no store.
-    package var backup: BackupStatus?
+    @Shared package var backup: BackupStatus?
     /// The last restore; nil where there was none.
-    package var restore: RestoreStatus?
+    @Shared package var restore: RestoreStatus?
     /// Those that were begun, newest first; nil where there was none.
     package var restores: [RestoreStatus]?
     /// The warnings that `validate` gives for the spec; nil if there are none.
     package var warnings: [String]?
     /// Nil if the cluster was never recovered from a lost majority or a total loss.
-    package var lastDataLoss: DataLossStatus?
+    @Shared package var lastDataLoss: DataLossStatus?
     /// Nil if the cluster uses no TLS.
-    package var tls: TLSStatus?
+    @Shared package var tls: TLSStatus?
     /// Nil while unknown, and if the cluster uses neither authentication nor TLS.
     package var auth: AuthStatus?
     /// Nil unless a StatefulSet is being adopted, or `spec.adopt` still names one.
-    package var adoption: AdoptionStatus?
+    @Shared package var adoption: AdoptionStatus?
     /// Nil unless the cluster is a standby.
-    package var standby: StandbyStatus?
+    @Shared package var standby: StandbyStatus?
     /// Nil unless a user is asking to replace a member.
     package var replacement: ReplacementStatus?
 

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// What a running operator reports to a listener, such as the terminal.
-package enum Progress: Hashable, Sendable {
+package indirect enum Progress: Hashable, Sendable {
     /// The operator has locked the state directory, and reattached to `adopted` running members.
     /// `isNew`: no operator has used the directory before.
     case started(stateDirectory: String, isNew: Bool, adopted: Int)

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// Backup work that runs in the background.
-package enum BackgroundJob: Hashable, Sendable, Codable {
+package indirect enum BackgroundJob: Hashable, Sendable, Codable {
     /// Take a full backup.
     case take(BackupOrder)
     /// Check what the store holds.

@@ -5,7 +5,7 @@ package import ClusterAPI
 package struct Observation: Hashable, Sendable {
     package var name: ClusterName
     /// The last accepted spec. It is kept when its file disappears or becomes invalid.
-    package var spec: ClusterSpec
+    @Shared package var spec: ClusterSpec
     package var generation: Int64
     package var record: RecordState
     /// One for each member of the record, ordered by ordinal.
@@ -21,7 +21,7 @@ package struct Observation: Hashable, Sendable {
     package var strays: [String] = []
     /// The record rebuilt from the copies in the members' directories, if it is lost and they
     /// agree.
-    package var rebuilt: ClusterRecord?
+    @Shared package var rebuilt: ClusterRecord?
     /// The member list as confirmed by a quorum; nil if none confirmed it.
     package var memberList: MemberList?
     /// The local list of a member without a leader; nil while a quorum confirms a list.
@@ -59,7 +59,7 @@ package struct Observation: Hashable, Sendable {
     package var quorumSince: Duration?
     package var fleet: FleetObservation
     /// Nil if the spec has no backup store.
-    package var backups: BackupObservation?
+    @Shared package var backups: BackupObservation?
     /// Why no backup job can run now. Meanwhile `backups` is stale or empty, and proves nothing.
     package var backupsAbsence: Absence?
     /// The names of the `EtcdBackup` resources declared for this cluster.
@@ -71,15 +71,15 @@ package struct Observation: Hashable, Sendable {
     /// The progress of fetching a restore's snapshot; nil if no fetch is running.
     package var fetching: String?
     /// The result of the last fetch for a restore, if any.
-    package var prepared: PreparedRestore?
+    @Shared package var prepared: PreparedRestore?
     /// Why the first member of a restored cluster has no place to run yet; nil if it has one, or
     /// needs none.
     package var seedAbsence: Absence?
-    package var seedBuild: SeedBuild?
+    @Shared package var seedBuild: SeedBuild?
     /// The highest revision in the last status; 0 if that is lost. Observed only during a switch.
     package var reportedRevision: Int64 = 0
     /// Nil until this operator has looked at a standby's volume.
-    package var staged: StagedData?
+    @Shared package var staged: StagedData?
     /// When this operator first saw `spec.standby.promote`; nil while that is not true.
     package var promotionAsked: Timestamp?
     /// Members ignore that their data has authentication enabled; nil if unknown.
@@ -185,7 +185,7 @@ package struct Instant: Hashable, Sendable {
 /// The result of reading `cluster.json`.
 package enum RecordState: Hashable, Sendable {
     case absent
-    case read(ClusterRecord)
+    indirect case read(ClusterRecord)
     /// The file exists but is damaged, unreadable or from a newer version.
     case unusable(String)
 }

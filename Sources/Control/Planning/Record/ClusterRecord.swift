@@ -52,20 +52,20 @@ package struct ClusterRecord: Hashable, Sendable {
     /// The declared users, by name; nil if there are none.
     package var users: [String: UserRecord]?
     /// Nil unless the cluster came from a StatefulSet.
-    package var adoption: Adoption?
+    @Shared package var adoption: Adoption?
     
     /// Oldest first; nil if there are none.
     package var replaced: [ReplacedCluster]?
     /// Every restore ever started, oldest first; nil if there are none.
     package var restores: [RestoreRecord]?
     /// The data lost by the last recovery, or restore after a total loss; nil if there was none.
-    package var lastDataLoss: DataLossStatus?
+    @Shared package var lastDataLoss: DataLossStatus?
     /// The UIDs of earlier clusters with this name that were deleted here, or that this one was
     /// restored from; nil if there are none. The next cluster with this name does not start from
     /// their backups.
     package var predecessors: [String]?
     /// Set until every member has the desired configuration.
-    package var rollout: Rollout?
+    @Shared package var rollout: Rollout?
     /// The defaults of the operator version that first accepted the cluster. They are pinned
     /// because another version's defaults would restart every member (safety rule 35). Nil in
     /// records written before this field existed.
@@ -82,7 +82,7 @@ package struct ClusterRecord: Hashable, Sendable {
     /// progress.
     @Shared package var applied: EtcdCluster
     /// The last enabled TLS settings, while TLS is being turned off.
-    package internal(set) var retiringTLS: ClusterSpec.TLS?
+    @Shared package internal(set) var retiringTLS: ClusterSpec.TLS?
     /// The file that declared the cluster.
     package var source: String
     /// Identifies the directory of `source`, so that a different one at the same path is noticed
@@ -151,11 +151,11 @@ package struct ClusterRecord: Hashable, Sendable {
         package var hasLog: Bool
         /// The configuration of the last or imminent start. Only a rollout changes it (safety rule
         /// 35).
-        package var launch: LaunchRecord?
+        @Shared package var launch: LaunchRecord?
         /// The configuration for the next start; nil to keep `launch`.
-        package var next: LaunchRecord?
+        @Shared package var next: LaunchRecord?
         /// The last working configuration, kept while `launch` is on probation.
-        package var lastGood: LaunchRecord?
+        @Shared package var lastGood: LaunchRecord?
         /// The entry of `spec.storage.paths` that holds the member's files; nil for the state
         /// directory.
         package let disk: String?
@@ -292,7 +292,7 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
     /// causes a restart.
     package var restartedAt: String?
     /// The `spec.pod` that it runs with; nil for the default.
-    package var pod: ClusterSpec.Pod?
+    @Shared package var pod: ClusterSpec.Pod?
     /// Nil if it has no certificates.
     package var tls: LaunchTLS?
 

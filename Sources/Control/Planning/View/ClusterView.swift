@@ -1,7 +1,7 @@
 import ClusterAPI
 
 /// A cluster that has a record, as the rules see it. It is built once for each plan.
-package struct ClusterView: Sendable {
+package final class ClusterView: Sendable {
     let record: ClusterRecord
     let seen: Observation
     /// In the order of the record.
@@ -23,7 +23,7 @@ package struct ClusterView: Sendable {
     }
 
     /// Nil without a usable record.
-    package init?(_ seen: Observation) {
+    package convenience init?(_ seen: Observation) {
         guard case .read(let record) = seen.record else { return nil }
         self.init(record, seen)
     }

@@ -1,7 +1,7 @@
 import ClusterAPI
 
 /// One member of the record, with its state worked out from what was observed.
-package struct MemberView: Sendable {
+package final class MemberView: Sendable {
     enum Lifecycle {
         /// It has a name and an address, but the cluster does not list it yet.
         case planned

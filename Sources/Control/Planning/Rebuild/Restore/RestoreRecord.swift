@@ -88,7 +88,7 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     /// The generation of the spec when this attempt started; nil if unknown.
     package var generation: Int64?
     /// Set if this was fetched for a standby.
-    package var standby: StandbyUpdate?
+    @Shared package var standby: StandbyUpdate?
 
     package init(_ wanted: ClusterSpec.Restore, tried: Timestamp) {
         id = wanted.id

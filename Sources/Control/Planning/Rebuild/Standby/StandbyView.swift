@@ -1,7 +1,7 @@
 import ClusterAPI
 
 /// How far a standby is, from the last step on its data and the last fetch from its source.
-struct StandbyView {
+final class StandbyView {
     /// How often the source's store is read.
     static let interval = Duration.seconds(5)
     /// Beyond this lag, the standby is not ready.
@@ -70,7 +70,7 @@ struct StandbyView {
     private var warning: String? { seen.prepared?.standby?.warning }
 
     private func backoff(after failures: Int) -> Duration {
-        let usual: Duration = min(.seconds(300), Self.interval * (1 << min(failures - 1, 6)))
+        let usual: Duration = min(.seconds(300), StandbyView.interval * (1 << min(failures - 1, 6)))
         return seen.promotionAsked == nil ? usual : min(usual, .seconds(failures))
     }
 
@@ -80,7 +80,7 @@ struct StandbyView {
             return hasPassed(backoff(after: max(staged.failures, 1)), since: staged.at)
         }
         let isIdle = seen.fetching == nil && pending == nil && seen.promotionAsked == nil
-        return isIdle && hasPassed(Self.checkInterval, since: checked)
+        return isIdle && hasPassed(StandbyView.checkInterval, since: checked)
     }
 
     /// The next fetch, if it is due.
@@ -99,7 +99,7 @@ struct StandbyView {
             if last.failure != nil {
                 backoff(after: max(last.failures, 1))
             } else if update.isComplete && !order.isFinal || warning != nil {
-                Self.interval
+                StandbyView.interval
             } else {
                 .zero
             }
@@ -115,7 +115,7 @@ struct StandbyView {
     /// Why a promotion goes ahead without having caught up: the store may be lost with the source.
     private var reasonNotToWait: String? {
         guard let asked = seen.promotionAsked, pending == nil, seen.staged?.failure == nil,
-            now.since(max(asked, seen.staged?.updated ?? asked)) >= Self.storeTimeout,
+            now.since(max(asked, seen.staged?.updated ?? asked)) >= StandbyView.storeTimeout,
             failure != nil || seen.backupsAbsence != nil || seen.fetching == StandbyOrder.listing
         else { return nil }
         return "later changes may be missing: \(failure ?? "the store did not respond")"

@@ -24,9 +24,9 @@ package struct Recovery: Hashable, Sendable, Codable {
     package var salvaged: Salvaged?
     /// The snapshot to build from instead of the survivor, whose data then only becomes a safety
     /// backup; nil when recovering from quorum loss with the survivor's data.
-    package var restore: PreparedRestore?
+    @Shared package var restore: PreparedRestore?
     /// Set if that safety backup is made after the restore, which then skips `salvaging`.
-    package var deferred: DeferredSalvage?
+    @Shared package var deferred: DeferredSalvage?
     /// The number of failed attempts to snapshot the survivor for such a restore.
     package var failedSalvages: Int?
     /// The number of failed attempts to build a member from a backup that is newer than the
