@@ -263,9 +263,7 @@ let simulation: [Target] = [
     .target(
         name: "OperatorSimulator",
         dependencies: [
-            "BackupJobs", "ClusterAPI", "Controller", "DiskIO", "EtcdProto", "Machine",
-            "MachineOperator", "Planning", "Raft", "SeededRandom", "SimulationKit", "Storage",
-            "StorageDoubles", protobuf, logging,
+            "Backup", "BackupJobs", "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "EtcdProto", "Machine", "MachineOperator", "Planning", "Raft", "SeededRandom", "SimulationKit", "StateFiles", "Storage", "StorageDoubles", protobuf, logging,
         ]
     ),
     .target(name: "SimulationKit", dependencies: ["SeededRandom", "Raft"]),

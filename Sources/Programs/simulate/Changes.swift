@@ -7,7 +7,8 @@ private let operatorBugNames: String = {
     let local = OperatorMistake.allCases.map(\.rawValue).joined(separator: ", ")
     let kubernetes = KubernetesBug.allCases.map(\.rawValue).joined(separator: ", ")
     let world = "with --world kubernetes, which then injects only the faults that expose it"
-    return "\(local); \(world): \(kubernetes)"
+    let sites = SiteBug.allCases.map(\.rawValue).joined(separator: ", ")
+    return "\(local); \(world): \(kubernetes); with --world sites, likewise: \(sites)"
 }()
 
 /// What a person wants to be otherwise than a seed chooses.
@@ -15,8 +16,9 @@ struct Changes: ParsableArguments {
     @Option(
         help: """
             What to simulate: members (full members), core (Raft only), operators (the operator \
-            with simulated members) or kubernetes (the operator and its agents in Pods). By \
-            default each seed picks members or core.
+            with simulated members), kubernetes (the operator and its agents in Pods) or sites \
+            (operators with backup stores, standbys and users). By default each seed picks \
+            members or core.
             """
     )
     var world: String?
@@ -61,7 +63,7 @@ struct Changes: ParsableArguments {
         var overrides = Overrides()
         if let world {
             guard let kind = Options.Kind(rawValue: world) else {
-                let known = "members, core, operators or kubernetes"
+                let known = "members, core, operators, kubernetes or sites"
                 throw ValidationError("unknown world '\(world)'; use \(known)")
             }
             overrides.kind = kind
@@ -94,6 +96,13 @@ struct Changes: ParsableArguments {
                     throw ValidationError("only one operator bug can be injected; pass one --bug")
                 }
                 overrides.kubernetesBug = bug
+                continue
+            }
+            if let bug = SiteBug(rawValue: name) {
+                guard overrides.siteBug == nil || overrides.siteBug == bug else {
+                    throw ValidationError("only one operator bug can be injected; pass one --bug")
+                }
+                overrides.siteBug = bug
                 continue
             }
             guard let planted = PlantedBugs.all.first(where: { $0.name == name }) else {

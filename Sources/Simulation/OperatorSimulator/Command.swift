@@ -1,3 +1,5 @@
+import StateFiles
+
 /// What an entry of a simulated member's log asks for.
 package enum Command: Hashable {
     /// A leader's first entry.
@@ -10,12 +12,25 @@ package enum Command: Hashable {
     case remove(UInt64)
     /// A restored cluster goes on from here.
     case begin(revision: Int64)
+    case delete(key: String)
+    /// Replaces all users and roles.
+    case auth(AuthState)
+    /// Sets the cluster's minor version, and the one that it is being downgraded to.
+    case version(Int, downgrade: Int?)
+
+    /// A restore keeps it.
+    var isData: Bool {
+        switch self {
+        case .put, .delete, .auth: true
+        default: false
+        }
+    }
 
     /// It changes who the members are.
     var isReconfiguration: Bool {
         switch self {
         case .add, .promote, .remove: true
-        case .nothing, .put, .name, .begin: false
+        default: false
         }
     }
 }
@@ -33,6 +48,10 @@ extension Command {
         case .promote(let id): "promote \(id)"
         case .remove(let id): "remove \(id)"
         case .begin(let revision): "begin \(revision)"
+        case .delete(let key): "delete \(key)"
+        case .auth(let state):
+            "auth " + String(decoding: JSON.encode(state, pretty: false), as: UTF8.self)
+        case .version(let minor, let downgrade): "version \(minor) \(downgrade ?? 0)"
         }
     }
 
@@ -46,6 +65,14 @@ extension Command {
         case ("promote", 2): self = .promote(number(1))
         case ("remove", 2): self = .remove(number(1))
         case ("begin", 2): self = .begin(revision: Int64(number(1)))
+        case ("delete", 2): self = .delete(key: words[1])
+        case ("auth", 2):
+            guard let state = try? JSON.decode(AuthState.self, from: Array(words[1].utf8)) else {
+                fatalError("invalid users in a simulated log: \(words[1])")
+            }
+            self = .auth(state)
+        case ("version", 3):
+            self = .version(Int(number(1)), downgrade: number(2) == 0 ? nil : Int(number(2)))
         case (nil, _): self = .nothing
         default: fatalError("invalid command in a simulated log: \(words)")
         }
@@ -86,7 +113,7 @@ package struct Roster: Hashable {
         case .remove(let id):
             members.removeAll { $0.id == id }
             removed.insert(id)
-        case .nothing, .put, .begin: break
+        default: break
         }
     }
 }

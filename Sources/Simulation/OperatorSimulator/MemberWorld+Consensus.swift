@@ -23,6 +23,7 @@ extension MemberWorld {
             let heard = spread(replica)
             replica.missed = heard < replica.roster.quorum ? replica.missed + 1 : 0
             if replica.missed > 2, replica.isLeader { replica.leader = 0 }
+            if process.active === replica, replica.isLeader { steerVersion(replica) }
         } else if stage.now - replica.heardAt > patience + stage.generator.below(2_000_000) {
             // Only who campaigns forgets its leader, as in etcd's raft.
             if !replica.isLearner { replica.leader = 0 }

@@ -10,6 +10,9 @@ package protocol MemberWorld: AnyObject {
     /// No member can write to its disk.
     var isFull: Bool { get }
 
+    /// Tells this world's lines of the trace from those of another on the same stage.
+    var tracePrefix: String { get }
+
     /// Whether the members on these data directories can reach each other.
     func areConnected(_ data: String, _ other: String) -> Bool
     /// Makes a process exit, after it has logged `lastWords`.
@@ -17,9 +20,11 @@ package protocol MemberWorld: AnyObject {
 }
 
 extension MemberWorld {
+    package var tracePrefix: String { "" }
+
     /// Adds a line to the trace, and its text to the digest.
     package func note(_ kind: Trace.Kind, _ text: String) {
-        stage.note(kind, -1, fingerprint(text)) { text }
+        stage.note(kind, -1, fingerprint(text)) { tracePrefix + text }
     }
 }
 

@@ -17,7 +17,7 @@ package final class OperatorSimulation {
 
     package init(_ seed: Seed, _ options: Options, _ trace: Trace) {
         self.options = options
-        world = OperatorWorld(seed, options.operators, trace: trace)
+        world = OperatorWorld(Stage(seed, Network.Options(), trace), Stagehand(), options.operators)
         world.stage.ignored = options.ignored
         mischief = OperatorMischief(world, options.faults)
         clients = seed.generator(for: 5)

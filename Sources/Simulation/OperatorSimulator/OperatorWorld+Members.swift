@@ -13,6 +13,8 @@ extension OperatorWorld: MemberWorld {
 
     var lag: Double { options.lag }
 
+    var tracePrefix: String { site.map { "site \($0.name): " } ?? "" }
+
     func areConnected(_ data: String, _ other: String) -> Bool {
         !cutOff.contains(data) && !cutOff.contains(other)
     }
@@ -61,6 +63,7 @@ extension OperatorWorld: MemberWorld {
             replica.heardAt = stage.now
             process.replica = replica
             checker.runs(replica)
+            site?.starts(process, replica)
         } catch let error as WALError {
             let isDamage = if case .disk = error { false } else { true }
             end(process, .code(isDamage ? 65 : 74), "\(error)")

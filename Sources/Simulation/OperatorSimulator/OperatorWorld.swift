@@ -1,3 +1,4 @@
+import BackupJobs
 import ClusterAPI
 import Controller
 import DiskIO
@@ -14,7 +15,9 @@ import StorageDoubles
 final class OperatorWorld: @unchecked Sendable {  // because one thread drives the world
     let stage: Stage
     let options: OperatorOptions
-    let stagehand = Stagehand()
+    let stagehand: Stagehand
+    /// Set if this machine is one of several that share backup stores.
+    unowned var site: Site?
     private(set) var disk = MemoryDisk()
     var processes: [SimulatedProcess] = []
     /// The operator's process; nil while there is none.
@@ -65,11 +68,15 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var alarms: [Alarm] = []
     var sizes: [String: Int64] = [:]
     var isCompacted = false
+    /// Every password that a member has been sent.
+    var passwords: [String] = []
     static let usualSize: Int64 = 20 << 20
 
     // What is declared.
     private(set) var spec: [UInt8]?
     private var specChangedAt = 0
+    /// The files of declared users, by path.
+    private var userSpecs: [String: (content: [UInt8], changedAt: Int)] = [:]
     /// Some spec said that the cluster goes when its spec does.
     private(set) var mayGo = false
     /// For how long nothing has declared the cluster.
@@ -86,9 +93,10 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var membersFolder: String { root + "/members" }
     var trash: String { membersFolder + "/trash" }
 
-    init(_ seed: Seed, _ options: OperatorOptions, trace: Trace) {
+    init(_ stage: Stage, _ stagehand: Stagehand, _ options: OperatorOptions) {
+        self.stage = stage
+        self.stagehand = stagehand
         self.options = options
-        stage = Stage(seed, Network.Options(), trace)
         for folder in DeclaredSettings.allDisks { try? disk.createDirectory(folder) }
     }
 
@@ -128,7 +136,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     // MARK: - The operator
 
     func startOperator() {
-        guard run == nil else { return }
+        guard run == nil, site?.isDestroyed != true else { return }
         runs += 1
         let next = OperatorRun(number: runs)
         note(.start, "operator \(runs) starts")
@@ -168,10 +176,11 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         }
         next.worker = makeWorker(next, directory, ports, progress)
         _ = Task(executorPreference: stagehand) { [self] in
+            let host = host(of: next)
             while !next.isDead, let worker = next.worker {
                 lookAtSpecs(next)
                 next.disruptions = 0
-                let wait = await worker.reconcile()
+                let wait = await JobHost.$current.withValue(host) { await worker.reconcile() }
                 if next.isDead { break }
                 if await worker.isFinished {
                     // As `LocalOperator` does it.
@@ -192,11 +201,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     ) -> ClusterWorker {
         let runtime = SimulatedRuntime(self, next)
         let members = SimulatedMembers(self, next)
-        let tools = SimulatedTools(
-            disk: SimulatedDisk(self, next),
-            mistake: options.mistake,
-            willRestore: { [checker] in checker.makes($0, with: $1) }
-        )
+        let tools = tools(on: SimulatedDisk(self, next))
         let cluster = directory.cluster(Self.name)
         next.cluster = cluster
         var uids = stage.seed.generator(for: 1_000 + UInt64(next.number))
@@ -211,7 +216,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             tools: tools,
             ports: ports,
             adoptionBlocker: { _ in nil },
-            backupWork: SimulatedBackups(world: self, cluster: cluster),
+            backupWork: SimulatedBackups(world: self, cluster: cluster, parent: Int32(next.number)),
+            userRequests: site == nil ? nil : members,
             certificates: SimulatedCertificates(self),
             planner: { [unowned self] seen in decide(seen) },
             clocks: clocks,
@@ -260,7 +266,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             plan.facts = facts
         }
         // The invented backup has no store to run jobs on.
-        plan.jobs.removeAll { $0.kind != .fetching }
+        if site == nil { plan.jobs.removeAll { $0.kind != .fetching } }
+        site?.decides(plan, seen)
         checker.decides(plan, seen)
         if !plan.steps.isEmpty {
             let steps = plan.steps.map { "\($0)" }.joined(separator: ", ")
@@ -367,7 +374,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         }
     }
 
-    private var directory: ClusterDirectory? {
+    var directory: ClusterDirectory? {
         try? StateDirectory(existing: "/state", on: disk).cluster(Self.name)
     }
 
@@ -398,10 +405,18 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         run?.ring()
     }
 
+    func declare(user: String, _ text: String?) {
+        note(.fault, "user \(user) is \(text == nil ? "removed" : "written")")
+        userSpecs["/specs/\(user).yaml"] = text.map { (Array($0.utf8), stage.now) }
+        run?.ring()
+    }
+
     private func lookAtSpecs(_ run: OperatorRun) {
         let age = Duration.microseconds(stage.now - specChangedAt)
-        let readings: [String: SpecCatalog.Reading] =
-            spec.map { [Self.specFile: .content($0, age: age)] } ?? [:]
+        var readings = userSpecs.mapValues { file in
+            SpecCatalog.Reading.content(file.content, age: .microseconds(stage.now - file.changedAt))
+        }
+        readings[Self.specFile] = spec.map { .content($0, age: age) }
         run.catalog.look(
             readings,
             in: ["/specs": FileIdentity(device: 1, inode: 1)],

@@ -13,6 +13,20 @@ package final class Replica {
         package var roster = Roster()
         package var store: [String: String] = [:]
         package var revision: Int64 = 1
+        var auth = AuthState()
+        /// The minor version of the cluster, and the target of a downgrade.
+        var version = 5
+        var downgrade: Int?
+
+        var hash: UInt32 {
+            var hash: UInt32 = 1
+            for key in store.keys.sorted() {
+                for byte in (key + (store[key] ?? "")).utf8 {
+                    hash = (hash ^ UInt32(byte)) &* 16_777_619
+                }
+            }
+            return hash
+        }
 
         mutating func apply(_ command: Command) {
             roster.apply(command)
@@ -20,7 +34,12 @@ package final class Replica {
             case .put(let key, let value):
                 store[key] = value
                 revision += 1
+            case .delete(let key):
+                store[key] = nil
+                revision += 1
             case .begin(let first): revision = first
+            case .auth(let state): auth = state
+            case .version(let minor, let target): (version, downgrade) = (minor, target)
             case .nothing, .add, .name, .promote, .remove: break
             }
         }
@@ -142,6 +161,11 @@ package final class Replica {
     package var roster: Roster { story.roster }
     package var isLeader: Bool { leader == id }
     package var isLearner: Bool { roster.member(id)?.isLearner ?? true }
+    /// The applied commands, after skipping the first few.
+    func commands(after count: Int = 0) -> [Command] {
+        log[..<applied].dropFirst(count).map { Command($0.data) }
+    }
+
     /// Commands that are not committed yet.
     var pending: [Command] { log[commit...].map { Command($0.data) } }
 
@@ -199,13 +223,7 @@ package final class Replica {
             if past.revision >= revision { break }
             past.apply(Command(entry.data))
         }
-        var hash: UInt32 = 1
-        for key in past.store.keys.sorted() {
-            for byte in (key + (past.store[key] ?? "")).utf8 {
-                hash = (hash ^ UInt32(byte)) &* 16_777_619
-            }
-        }
-        return hash
+        return past.hash
     }
 
     package func close() { wal.close() }

@@ -4,70 +4,100 @@ import Controller
 import DiskIO
 import Machine
 import Planning
+import SeededRandom
 import SimulationKit
-import StorageDoubles
 
-/// Fetches what restores begin with, by the real `RestoreJob`, in a process of its own: it lives on
-/// when the operator dies.
+/// Runs the real backup jobs, each in a simulated process that outlives the operator.
 struct SimulatedBackups: BackupWork {
     unowned let world: OperatorWorld
     let cluster: ClusterDirectory
+    /// The run of the operator that starts the jobs.
+    let parent: Int32
 
     func run(_ job: BackgroundJob) async throws(OperatorError) {
-        // No spec of this world names a store.
-        guard case .fetch(let restore) = job else {
-            fatalError("backup job \(job) is not simulated")
+        let process = world.startHelper()
+        defer { world.endHelper(process) }
+        await world.sleep(world.delayOfAnswer())
+        let failure = await JobHost.$current.withValue(world.host(of: process)) { () -> OperatorError? in
+            do throws(OperatorError) {
+                try await run(job, on: SimulatedDisk(world, process))
+                return nil
+            } catch {
+                return error
+            }
         }
-        try await fetch(restore)
+        guard let failure else { return }
+        if world.site != nil { world.note(.end, "cannot \(job): \(failure)") }
+        throw failure
+    }
+
+    private func run(_ job: BackgroundJob, on disk: SimulatedDisk) async throws(OperatorError) {
+        let state = try StateDirectory(existing: "/state", on: disk)
+        let cluster = state.cluster(OperatorWorld.name)
+        let tools = world.tools(on: disk)
+        let restore = RestoreJob(
+            of: OperatorWorld.name,
+            in: state,
+            clocks: world.clocks,
+            tools: tools,
+            programs: tools,
+            snapshots: SimulatedSnapshotTools(world: world, disk: disk)
+        )
+        switch job {
+        case .take(let request):
+            var order = BackupJob.Order()
+            order.cause = .scheduled
+            order.isAutomatic = !request.isScheduled
+            _ = try await BackupJob(of: cluster, memberBinary: nil) { _ in }.run(order)
+        case .checkStore:
+            try BackupJob(of: cluster, memberBinary: nil) { _ in }.look(catchesUp: true)
+        case .writeDeltaLog: try await DeltaJob(of: cluster, in: state, parent: parent).run()
+        case .fetch(let wanted): try await restore.run(wanted)
+        case .follow(let order): try await StandbyJob(order, using: restore).run()
+        case .rewind(let order): try await RewindJob(of: cluster, order, memberBinary: nil).run()
+        case .drill: fatalError("restore drills are not simulated")
+        }
     }
 
     /// It ends soon by itself.
     func cancelFetch() async {}
 
     func dropFetchedSnapshot() async throws(OperatorError) { try cluster.dropPreparedRestore() }
-
-    private func fetch(_ restore: ClusterSpec.Restore) async throws(OperatorError) {
-        let process = world.startHelper()
-        defer { world.endHelper(process) }
-        await world.sleep(world.delayOfAnswer())
-        let disk = SimulatedDisk(world, process)
-        let tools = SimulatedTools(
-            disk: disk,
-            mistake: world.options.mistake,
-            willRestore: { [checker = world.checker] in checker.makes($0, with: $1) }
-        )
-        let job = RestoreJob(
-            of: OperatorWorld.name,
-            in: try StateDirectory(existing: "/state", on: disk),
-            clocks: world.clocks,
-            tools: tools,
-            programs: tools,
-            snapshots: SimulatedSnapshotTools(world: world, disk: disk)
-        )
-        try await job.run(restore)
-    }
 }
 
-private struct SimulatedSnapshotTools: SnapshotTools {
-    unowned let world: OperatorWorld
-    let disk: SimulatedDisk
-
-    func facts(of path: String) async throws(OperatorError) -> SnapshotFacts {
-        await world.sleep(world.delayOfAnswer())
-        do throws(DiskError) {
-            let story = SimulatedSnapshot(reading: try disk.read(path)).story
-            return SnapshotFacts(hash: 0, hashRevision: story.revision, compactRevision: 0)
-        } catch {
-            throw OperatorError(.process, error.description)
+extension OperatorWorld {
+    /// What the jobs' code gets instead of a real process's clocks, threads, stores and members.
+    func host(of process: OperatorRun) -> JobHost {
+        var host = JobHost()
+        let disk = SimulatedDisk(self, process)
+        host.clocks = clocks
+        host.random = { [unowned self] in UInt32(truncatingIfNeeded: stage.generator.next()) }
+        host.disk = disk
+        host.sleep = { [unowned self] duration, _ in
+            await sleep(Int(duration / .microseconds(1)))
+            if process.isDead { unsafe withUnsafeCurrentTask { unsafe $0?.cancel() } }
         }
+        host.block = { _ in }
+        host.offload = { [stagehand] work in _ = Task(executorPreference: stagehand) { work() } }
+        host.throttles = false
+        host.store = { [unowned self] spec in
+            guard let site, let path = spec.folder else { fatalError("this world has no store") }
+            return SimulatedStore(bucket: site.world.bucket(path), process: process)
+        }
+        host.members = { [unowned self] _ in SimulatedMembers(self, process) }
+        host.snapshots = { [unowned self] _ in SimulatedSnapshotTools(world: self, disk: disk) }
+        return host
     }
 
-    func rewind(
-        _ base: String,
-        _ deltas: String,
-        to revision: Int64,
-        as output: String
-    ) async throws(OperatorError) {
-        fatalError("the delta log is not simulated")
+    func tools(on disk: SimulatedDisk) -> SimulatedTools {
+        var tools = SimulatedTools(
+            disk: disk,
+            mistake: options.mistake,
+            willRestore: { [checker] in checker.makes($0, with: $1) }
+        )
+        tools.restoredUsers = { [unowned self] clusterID, snapshot, member throws(OperatorError) in
+            try site?.restore(snapshot, as: clusterID, member)
+        }
+        return tools
     }
 }

@@ -5,8 +5,8 @@ import SimulationKit
 
 /// The members' API, as one run of the operator reaches it: answers are late, wrong or lost.
 final class SimulatedMembers: Members, @unchecked Sendable {  // because one thread drives the world
-    private unowned let world: OperatorWorld
-    private let run: OperatorRun
+    unowned let world: OperatorWorld
+    let run: OperatorRun
 
     init(_ world: OperatorWorld, _ run: OperatorRun) {
         self.world = world
@@ -65,7 +65,12 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         if isServing != world.lies.contains(process.data) {
             probe = Probe(world.alarms.isEmpty ? .serving : .servingWithAlarm)
         }
+        let isDenied = !hasAccess(to: replica)
+        if isDenied { probe = Probe(.denied, message: "authentication failed") }
         replica.describe(in: &probe)
+        process.describeVersions(in: &probe)
+        probe.hasUsers = replica.story.auth.isEnabled
+        if isDenied { return MemberLook(probe: probe) }
         probe.dbSize = world.sizes[process.data] ?? OperatorWorld.usualSize
         probe.dbSizeInUse = OperatorWorld.usualSize
         if probe.verdict == .noLeader {
@@ -173,11 +178,17 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
     }
 
+    func setDowngrade(to version: String?, through url: String) async throws(MemberError) {
+        try await mutate(url) { (leader) throws(MemberError) in
+            try world.setDowngrade(to: version, on: leader)
+        }
+    }
+
     func close() async {}
 
     // MARK: -
 
-    private func voter(_ url: String) throws(MemberError) -> Replica {
+    func voter(_ url: String) throws(MemberError) -> Replica {
         guard !run.isDead, let process = world.listener(url), let replica = process.active,
             !world.isDeaf(process.data), !process.isBusy(at: world.stage.now)
         else { throw MemberError(.notYet, "connection refused") }
@@ -185,15 +196,19 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
     }
 
     /// Whoever asks for a change may not learn what became of it.
-    private func mutate<Result>(
+    func mutate<Result>(
         _ url: String,
         isAside: Bool = false,
+        asOperator: Bool = true,
         _ body: (Replica) throws(MemberError) -> Result
     ) async throws(MemberError) -> Result {
         await world.delay()
         let replica = try voter(url)
         guard let leader = world.leader(of: replica), world.confirms(replica) else {
             throw MemberError(.notYet, "etcdserver: no leader")
+        }
+        guard !asOperator || hasAccess(to: leader) else {
+            throw MemberError(.refused, "etcdserver: authentication failed")
         }
         if world.losesQuestion {
             throw MemberError(.unclear, "the question was lost")

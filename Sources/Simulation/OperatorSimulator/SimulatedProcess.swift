@@ -63,6 +63,9 @@ package final class SimulatedProcess {
     /// Milliseconds.
     var beat: Int { flags["heartbeat-interval"].flatMap { Int($0) } ?? 0 }
     var timeout: Int { flags["election-timeout"].flatMap { Int($0) } ?? 0 }
+    /// The minor version of etcd 3 that it runs as.
+    var minor: Int { flags["compatibility"].flatMap { Int($0.dropFirst(2)) } ?? 5 }
+
     /// Of whose kind its data is.
     var engine: String { flags["compatibility"] == nil ? "etcd" : "embedded" }
 

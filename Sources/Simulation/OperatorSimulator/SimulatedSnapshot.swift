@@ -1,3 +1,7 @@
+import Cryptography
+import EtcdProto
+import SwiftProtobuf
+
 /// A snapshot of a simulated member's data: its commands, each in a line, up to a whole number of
 /// pages, as a copied database has.
 package struct SimulatedSnapshot {
@@ -6,13 +10,47 @@ package struct SimulatedSnapshot {
     package init(_ commands: [Command]) { self.commands = commands }
 
     package init(reading bytes: [UInt8]) {
-        commands = bytes.split(separator: UInt8(ascii: "\n")).map { Command(Array($0)) }
+        let pages = bytes.prefix(bytes.count - (bytes.count % 512 == 32 ? 32 : 0))
+        commands = pages.split(separator: UInt8(ascii: "\n")).map { Command(Array($0)) }
     }
 
     package var bytes: [UInt8] {
         let lines = commands.flatMap { $0.bytes + [UInt8(ascii: "\n")] }
         let page = 512
         return lines + Array(repeating: UInt8(ascii: "\n"), count: page - lines.count % page)
+    }
+
+    /// As a member sends it, with a checksum at the end.
+    var streamed: [UInt8] {
+        var hash = SHA256()
+        hash.update(data: bytes)
+        return bytes + hash.finalize()
+    }
+
+    /// With the changes of a delta log segment that it lacks, up to a revision.
+    func applying(_ segment: [UInt8], upTo limit: Int64 = .max) -> SimulatedSnapshot {
+        guard let delta = try? Delta(serializedBytes: segment) else {
+            fatalError("a verified delta log segment cannot be decoded")
+        }
+        let reached = story.revision
+        let changes = delta.events.filter { $0.kv.modRevision > reached && $0.kv.modRevision <= limit }
+        let added = changes.map { event -> Command in
+            let key = String(decoding: event.kv.key, as: UTF8.self)
+            let value = String(decoding: event.kv.value, as: UTF8.self)
+            return event.type == .put ? .put(key: key, value: value) : .delete(key: key)
+        }
+        return SimulatedSnapshot(commands + added)
+    }
+
+    /// The revision at which each key was last written.
+    var modRevisions: [String: Int64] {
+        var story = Replica.Story()
+        var revisions: [String: Int64] = [:]
+        for command in commands {
+            story.apply(command)
+            if case .put(let key, _) = command { revisions[key] = story.revision }
+        }
+        return revisions.filter { story.store[$0.key] != nil }
     }
 
     package var story: Replica.Story { commands.reduce(into: Replica.Story()) { $0.apply($1) } }

@@ -13,6 +13,9 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
     private let mistake: OperatorMistake?
     private let willRestore: @Sendable (UInt64, [Command]) -> Void
 
+    /// Takes the new cluster's ID and its snapshot, and returns its users.
+    var restoredUsers: @Sendable (UInt64, SimulatedSnapshot, FirstMember) throws(OperatorError) -> AuthState? = { _, _, _ in nil }
+
     /// - Parameter willRestore: Takes the new cluster's ID and the puts of its snapshot.
     package init(
         disk: any Disk,
@@ -71,20 +74,49 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         return kept.map { Command($0.data) }
     }
 
+    /// Reads a snapshot file, or a standby's directory.
+    private func read(_ path: String) throws(OperatorError) -> SimulatedSnapshot {
+        do throws(DiskError) {
+            let isStaged = try disk.status(path)?.isDirectory == true
+            return SimulatedSnapshot(reading: try disk.read(isStaged ? path + "/data" : path))
+        } catch {
+            throw OperatorError(.process, "cannot read the snapshot: \(error)")
+        }
+    }
+
+    /// A member's data directory counts as having none.
+    package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
+        guard !path.hasSuffix("/data") else { return DatabaseTraits() }
+        return DatabaseTraits(isAuthEnabled: try read(path).story.auth.isEnabled)
+    }
+
+    package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool { true }
+
+    package func stage(
+        _ directory: String,
+        snapshot: String?,
+        segment: String?,
+        log: String
+    ) async throws(OperatorError) -> Int64 {
+        var data = try read(snapshot ?? directory)
+        do throws(DiskError) {
+            if let segment { data = data.applying(try disk.read(segment)) }
+            if snapshot != nil { try disk.createDirectory(directory) }
+            if snapshot ?? segment != nil { try disk.replace(directory + "/data", with: data.bytes) }
+        } catch {
+            throw OperatorError(.process, "cannot stage the data: \(error)")
+        }
+        return data.story.revision
+    }
+
     package func restore(_ member: FirstMember) async throws(OperatorError) {
         let identity = ExpectedIdentity(peerURLs: [member.peerURL], token: member.token)
         guard let id = identity.memberIDs[0].number,
             let clusterID = UInt64(identity.clusterID, radix: 16)
         else { fatalError("the member or cluster ID is not hexadecimal") }
-        let saved: [UInt8]
-        do throws(DiskError) {
-            saved = try disk.read(member.snapshot)
-        } catch {
-            throw OperatorError(.process, "restore failed: \(error)")
-        }
-        var puts = SimulatedSnapshot(reading: saved).commands.filter { command in
-            if case .put = command { true } else { false }
-        }
+        let saved = try read(member.snapshot)
+        var puts = saved.commands.filter(\.isData)
+        if let users = try restoredUsers(clusterID, saved, member) { puts.append(.auth(users)) }
         if mistake == .bringsLess { puts = puts.dropLast() }
         let written = mistake == .losesLastWrite ? puts.dropLast() : puts[...]
         let bump = mistake == .reusesRevisions ? 0 : member.salvaged.bump

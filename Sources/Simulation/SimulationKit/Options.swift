@@ -12,8 +12,10 @@ package struct Options: Sendable {
         case operators
         /// The operator and its agents on a simulated Kubernetes. Only when it is asked for.
         case kubernetes
+        /// Operators that share backup stores, with standbys and users. Only when it is asked for.
+        case sites
 
-        package var runsOperator: Bool { self == .operators || self == .kubernetes }
+        package var runsOperator: Bool { self != .members && self != .core }
 
         /// The faults that the world can inject.
         package var faults: [Fault] {
@@ -21,6 +23,7 @@ package struct Options: Sendable {
             case .members, .core: Fault.ofMembers
             case .operators: Fault.ofOperators
             case .kubernetes: Fault.ofKubernetes
+            case .sites: Fault.ofSites
             }
         }
 
@@ -30,6 +33,7 @@ package struct Options: Sendable {
             case .members, .core: Occasion.ofMembers
             case .operators: Occasion.ofOperators
             case .kubernetes: Occasion.ofKubernetes
+            case .sites: Occasion.ofSites
             }
         }
     }
@@ -54,6 +58,7 @@ package struct Options: Sendable {
     package var core = CoreOptions()
     package var operators = OperatorOptions()
     package var kubernetes = KubernetesOptions()
+    package var sites = SiteOptions()
 }
 
 // MARK: - Swarm
@@ -80,6 +85,7 @@ extension Options {
         options.drawWatchesAndLeases(seed)
         if options.kind == .operators { options.drawOperators(seed) }
         if options.kind == .kubernetes { options.drawKubernetes(seed) }
+        if options.kind == .sites { options.drawSites(seed) }
         return options
     }
 
@@ -166,6 +172,7 @@ package struct Overrides: Hashable, Sendable {
     package var bugs: PlantedBugs = []
     package var mistake: OperatorMistake?
     package var kubernetesBug: KubernetesBug?
+    package var siteBug: SiteBug?
     package var ignored: [String] = []
 
     package init() {}
@@ -182,6 +189,7 @@ package struct Overrides: Hashable, Sendable {
         if let holders { options.holders = holders }
         if let duration { options.duration = min(duration, options.duration) }
         if let kubernetesBug { options.inject(kubernetesBug) }
+        if let siteBug { options.inject(siteBug) }
         for fault in without { options.faults[fault] = 0 }
         options.world.bugs = bugs
         options.operators.mistake = mistake
@@ -202,6 +210,7 @@ package struct Overrides: Hashable, Sendable {
         for (name, bug) in PlantedBugs.all where bugs.contains(bug) { words += ["--bug", name] }
         if let mistake { words += ["--bug", mistake.rawValue] }
         if let kubernetesBug { words += ["--bug", kubernetesBug.rawValue] }
+        if let siteBug { words += ["--bug", siteBug.rawValue] }
         for checker in ignored { words += ["--ignore", "'\(checker)'"] }
         return words
     }
@@ -211,7 +220,8 @@ extension Options: CustomStringConvertible {
     /// All of it, for a person who looks into a violation.
     package var description: String {
         if kind.runsOperator {
-            let setup: String = kind == .operators ? "\(operators)" : "\(kubernetes)"
+            var setup: String = kind == .kubernetes ? "\(kubernetes)" : "\(operators)"
+            if kind == .sites { setup += ", \(sites)" }
             let active = faults.active.map { "\($0.rawValue) about every \(faults[$0] / 1_000)s" }
             return (["world \(kind.rawValue): \(setup)", "faults for \(duration)ms"] + active)
                 .joined(separator: "\n")

@@ -35,6 +35,9 @@ extension Overrides {
         if let kubernetesBug, kind != .kubernetes {
             return noEffect("--bug \(kubernetesBug.rawValue)", outside: .kubernetes)
         }
+        if let siteBug, kind != .sites {
+            return noEffect("--bug \(siteBug.rawValue)", outside: .sites)
+        }
         if let mistake, kind != .operators {
             return noEffect("--bug \(mistake.rawValue)", outside: .operators)
         }

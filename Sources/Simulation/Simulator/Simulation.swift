@@ -23,6 +23,7 @@ package enum Simulation {
         case .core: return CoreSimulation(seed, options, trace).run()
         case .operators: return OperatorSimulation(seed, options, trace).run()
         case .kubernetes: return KubernetesSimulation(seed, options, trace).run()
+        case .sites: return SiteSimulation(seed, options, trace).run()
         }
     }
 }
@@ -35,6 +36,7 @@ extension Overrides {
             case .members, .core: MemberSimulation.checkerNames
             case .operators: OperatorSimulation.checkerNames
             case .kubernetes: KubernetesSimulation.checkerNames
+            case .sites: SiteSimulation.checkerNames
             }
         return firstProblem(knownCheckers: checkers)
     }

@@ -145,3 +145,20 @@ struct MembersPort: Members {
         }
     }
 }
+
+/// No spec of this world asks for authentication or a downgrade.
+extension MembersPort {
+    func requiresAuthentication(at urls: [String]) async -> Bool? { false }
+
+    func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
+        .notRequired
+    }
+
+    func administer(_: AuthChange, as _: Account?, through _: String) async throws(MemberError) {
+        fatalError("authentication is not simulated on Kubernetes")
+    }
+
+    func setDowngrade(to _: String?, through _: String) async throws(MemberError) {
+        fatalError("downgrades are not simulated on Kubernetes")
+    }
+}

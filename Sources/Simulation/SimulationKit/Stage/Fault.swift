@@ -144,6 +144,27 @@ package enum Fault: String, CaseIterable, Sendable {
     /// A user asks the operator to replace a member.
     case replacement
 
+    // What happens to sites that share backup stores.
+
+    /// A backup store fails every request for a while.
+    case storeOutage
+    /// A second backup store is added or removed.
+    case secondStore
+    /// Every member loses its data.
+    case totalLoss
+    /// The standby is promoted, and a new one may follow it.
+    case failover
+    /// Authentication is turned on or off.
+    case authentication
+    /// A user is declared, edited or deleted.
+    case users
+    /// An administrator changes a declared user by hand.
+    case userDrift
+    /// One user's keys are put back.
+    case rewind
+    /// The spec names the next or the previous minor version.
+    case version
+
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
@@ -157,6 +178,13 @@ package enum Fault: String, CaseIterable, Sendable {
         ]
         let own = Fault.allCases.drop { $0 != .staleCache }.prefix { $0 != .replacement }
         return shared + Array(own) + [.restore, .replacement]
+    }()
+    package static let ofSites: [Fault] = {
+        let shared: [Fault] = [
+            .operatorKill, .operatorCrash, .machinePowerLoss, .memberKill, .wipe, .lostAnswer,
+            .edit, .settings, .restore,
+        ]
+        return shared + Array(Fault.allCases.drop { $0 != .storeOutage })
     }()
 
     package var position: Int {

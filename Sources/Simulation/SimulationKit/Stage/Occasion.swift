@@ -143,6 +143,33 @@ package enum Occasion: String, CaseIterable, Sendable {
     /// The run ended with a cluster that cannot be healed, and a status that says why.
     case endedBlocked
 
+    // In the world of sites.
+
+    case stepBackupTaken
+    case stepStandbyLoaded
+    case stepAuthenticationEnabled
+    case stepAuthenticationDisabled
+    case stepUserChanged
+    case stepDowngradeEnabled
+    case segmentStored
+    /// The second of two stores got a backup.
+    case secondStoreWritten
+    /// The data was checked after a requested restore.
+    case restoreChecked
+    /// The data was checked after an automatic restore.
+    case dataLossChecked
+    case promotionChecked
+    case rewindChecked
+    /// A rebuilt cluster required authentication from its first request.
+    case rebuiltWithAuthentication
+
+    // Faults of the operator that are known and not fixed. A run ends when it meets one.
+
+    /// A cluster was lost before its first backup, and came back without what had been restored.
+    case knownRestoreUndone
+    /// `BackupHealthy` stayed True while a store had no backup of the current data.
+    case knownHealthyWithoutBackup
+
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })
     package static let ofOperators = Array(
@@ -157,6 +184,10 @@ package enum Occasion: String, CaseIterable, Sendable {
             .stepRolledOut, .stepScaled, .writeForgiven, .stepRestoreBegun, .restored,
             .replacementGranted, .replacementRefused,
         ]
-        return shared + Array(Occasion.allCases.drop { $0 != .podEvicted })
+        return shared + Array(Occasion.allCases.drop { $0 != .podEvicted }.prefix { $0 != .stepBackupTaken })
+    }()
+    package static let ofSites: [Occasion] = {
+        let shared: [Occasion] = [.stepRecoveryBegun, .stepRolledOut, .stepMemberGivenUp]
+        return shared + Array(Occasion.allCases.drop { $0 != .stepBackupTaken })
     }()
 }

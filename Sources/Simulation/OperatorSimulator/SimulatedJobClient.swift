@@ -1,0 +1,120 @@
+import BackupJobs
+import Controller
+import EtcdProto
+import FoundationEssentials
+import SimulationKit
+
+extension SimulatedMembers: JobMembers {
+    func lookPatiently(at urls: [String]) async -> [MemberLook] { await look(at: urls) }
+
+    func connect(to url: String) -> any JobClient { SimulatedJobClient(members: self, url: url) }
+}
+
+/// A backup job's connection to one simulated member.
+private struct SimulatedJobClient: JobClient {
+    let members: SimulatedMembers
+    let url: String
+
+    private var world: OperatorWorld { members.world }
+
+    /// The member, once it has applied all that is committed.
+    private func current() async throws(MemberError) -> Replica {
+        try await members.mutate(url, isAside: true) { leader throws(MemberError) in
+            let replica = try members.voter(url)
+            _ = try world.currentRevision(of: replica, following: leader)
+            return replica
+        }
+    }
+
+    func readSnapshot(_ receive: ([UInt8], Int64) async -> Bool) async throws(MemberError) {
+        await world.delay()
+        let replica = try members.voter(url)
+        world.site?.world.history.observe(replica)
+        _ = await receive(SimulatedSnapshot(replica.commands()).streamed, 0)
+    }
+
+    func watch(
+        from revision: Int64,
+        _ receive: ([WatchResponse]) async -> Bool
+    ) async throws(MemberError) {
+        let replica = try members.voter(url)
+        var story = Replica.Story()
+        var position = 0
+        while !Task.isCancelled, try members.voter(url) === replica {
+            world.site?.world.history.observe(replica)
+            var response = WatchResponse()
+            response.header.clusterID = replica.clusterID
+            for command in replica.commands(after: position) {
+                position += 1
+                story.apply(command)
+                guard story.revision >= revision else { continue }
+                if case .begin = command { response.compactRevision = story.revision }
+                if let event = EtcdProto.Event(command, at: story.revision) { response.events.append(event) }
+            }
+            if !response.events.isEmpty || response.compactRevision != 0 {
+                guard await receive([response]) else { return }
+            }
+            await world.sleep(1_000_000)
+        }
+    }
+
+    /// Only counts, as the jobs do.
+    func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse {
+        let replica = try await current()
+        var response = RangeResponse()
+        response.header.revision = replica.story.revision
+        response.header.raftTerm = replica.term.rawValue
+        let start = String(decoding: request.key, as: UTF8.self)
+        let end = String(decoding: request.rangeEnd, as: UTF8.self)
+        response.count = Int64(replica.story.store.keys.count { $0 >= start && $0 < end })
+        return response
+    }
+
+    /// Each operation gets a revision of its own.
+    func txn(_ request: TxnRequest) async throws(MemberError) -> TxnResponse {
+        try await members.mutate(url, isAside: true) { leader throws(MemberError) in
+            let revisions = SimulatedSnapshot(leader.commands()).modRevisions
+            var response = TxnResponse()
+            response.succeeded = request.compare.allSatisfy { compare in
+                revisions[String(decoding: compare.key, as: UTF8.self)] ?? 0 == compare.modRevision
+            }
+            for operation in request.success where response.succeeded {
+                let command = Command(operation)
+                world.site?.rewinds(command)
+                try world.commit(command, on: leader)
+            }
+            return response
+        }
+    }
+
+    func timeToLive(of lease: Int64) async throws(MemberError) -> LeaseTimeToLiveResponse {
+        fatalError("simulated keys have no leases")
+    }
+
+    func authRevision() async -> UInt64? { try? await current().story.auth.revision }
+
+    func close() async {}
+}
+
+extension EtcdProto.Event {
+    fileprivate init?(_ command: Command, at revision: Int64) {
+        self.init()
+        kv.modRevision = revision
+        switch command {
+        case .put(let key, let value): (kv.key, kv.value) = (Data(key.utf8), Data(value.utf8))
+        case .delete(let key): (type, kv.key) = (.delete, Data(key.utf8))
+        default: return nil
+        }
+    }
+}
+
+extension Command {
+    fileprivate init(_ operation: RequestOp) {
+        func text(_ data: Data) -> String { String(decoding: data, as: UTF8.self) }
+        if case .requestPut(let put) = operation.request {
+            self = .put(key: text(put.key), value: text(put.value))
+        } else {
+            self = .delete(key: text(operation.requestDeleteRange.key))
+        }
+    }
+}

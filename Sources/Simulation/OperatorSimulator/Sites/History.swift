@@ -1,0 +1,60 @@
+import SimulationKit
+
+/// What one cluster ID has held at each revision.
+final class Timeline {
+    enum Origin {
+        case empty
+        /// Its first data is in no backup store.
+        case survivor
+        /// A restore or a promotion, whose data came from a store.
+        case store
+    }
+
+    let clusterID: UInt64
+    let origin: Origin
+    /// The timeline whose place it took.
+    let previous: Timeline?
+    let beganAt: Int
+    private(set) var story = Replica.Story()
+    private var position = 0
+    /// The hash of the keys and values at each revision, and when that was first applied.
+    private(set) var states: [(revision: Int64, hash: UInt32, at: Int)] = []
+
+    init(_ replica: Replica, _ origin: Origin, after previous: Timeline?, at now: Int) {
+        (clusterID, self.origin, self.previous, beganAt) = (replica.clusterID, origin, previous, now)
+        extend(with: replica, at: now)
+    }
+
+    func extend(with replica: Replica, at now: Int) {
+        for command in replica.commands(after: position) {
+            position += 1
+            story.apply(command)
+            // What precedes this is the snapshot that the cluster was built from.
+            if case .begin = command { states = [] }
+            if story.revision != states.last?.revision { states.append((story.revision, story.hash, now)) }
+        }
+    }
+
+    func hash(at revision: Int64) -> UInt32? { states.first { $0.revision == revision }?.hash }
+
+    /// The last revision as of a time; nil before the first.
+    func revision(asOf time: Int) -> Int64? { states.last { $0.at <= time }?.revision }
+
+    /// Whether it held this data at a revision or later.
+    func held(_ data: Replica.Story, since revision: Int64 = 0) -> Bool {
+        let hash = data.hash
+        return states.contains { $0.revision >= revision && $0.hash == hash }
+    }
+}
+
+/// The timelines of all sites.
+final class History {
+    private unowned let stage: Stage
+    var timelines: [UInt64: Timeline] = [:]
+
+    init(_ stage: Stage) { self.stage = stage }
+
+    func observe(_ replica: Replica) {
+        timelines[replica.clusterID]?.extend(with: replica, at: stage.now)
+    }
+}

@@ -1,0 +1,137 @@
+import ClusterAPI
+import Controller
+import Credentials
+import DiskIO
+import Machine
+import Planning
+import SimulationKit
+import StorageDoubles
+
+/// One machine of a `SiteWorld`, with what its user has declared and what its cluster has held.
+final class Site: @unchecked Sendable {  // because one thread drives the world
+    let name: String
+    let machine: OperatorWorld
+    unowned let world: SiteWorld
+    /// The site that it is or was a standby of.
+    let source: Site?
+    private(set) var isDestroyed = false
+    /// When the spec or a user was last edited.
+    private(set) var editedAt = 0
+    var spec: SiteSpec { didSet { declare(since: oldValue) } }
+
+    /// The newest cluster that has run here.
+    var timeline: Timeline?
+    /// The data that each seed was built from, by cluster ID.
+    var seeds: [UInt64: Replica.Story] = [:]
+    /// The spec asked for authentication when the last seed took over.
+    var seedNeedsAuthentication = false
+    /// The restores and rewinds that were asked for, by ID.
+    var requests: [String: SiteSpec.Request] = [:]
+    /// The IDs of those whose results have been checked.
+    var checked: Set<String> = []
+    /// Since when each claim of the status has been untrue.
+    var untrueSince: [String: Int] = [:]
+    var hasLostMember = false
+
+    init(_ name: String, _ machine: OperatorWorld, _ spec: SiteSpec, following source: Site?, in world: SiteWorld) {
+        self.name = name
+        self.machine = machine
+        self.spec = spec
+        self.source = source
+        self.world = world
+        machine.site = self
+        declare(since: nil)
+    }
+
+    var stage: Stage { world.stage }
+    var bug: SiteBug? { world.options.bug }
+    var isStandby: Bool { spec.follows != nil && !spec.promotes }
+    var buckets: [Bucket] { spec.stores.map(world.bucket) }
+
+    /// The leader of the newest cluster, if a quorum confirms it.
+    var leader: Replica? {
+        machine.processes.compactMap(\.active).first { replica in
+            replica.isLeader && replica.clusterID == timeline?.clusterID && machine.confirms(replica)
+        }
+    }
+
+    private func declare(since old: SiteSpec?) {
+        editedAt = stage.now
+        if spec.text != old?.text { machine.declare(spec.text) }
+        for user in Set(spec.users.keys).union((old?.users ?? [:]).keys).sorted() {
+            let text = spec.users[user]?.text(name: user)
+            if text != old?.users[user]?.text(name: user) { machine.declare(user: user, text) }
+        }
+    }
+
+    func destroy() {
+        machine.note(.fault, "it is destroyed")
+        isDestroyed = true
+        machine.losePower()
+    }
+
+    /// What `etcd-member snapshot restore` does to the users. Returns nil if it keeps them.
+    func restore(
+        _ snapshot: SimulatedSnapshot,
+        as clusterID: UInt64,
+        _ member: FirstMember
+    ) throws(OperatorError) -> AuthState? {
+        let data = snapshot.story
+        seeds[clusterID] = data
+        guard member.disablesAuth || member.rootUsersFile != nil else { return nil }
+        var state = data.auth
+        state.isEnabled = !member.disablesAuth && bug != .opensRestoredData
+        state.revision += 1
+        if member.disablesAuth { return state }
+        guard let users = try machine.directory?.passwords.users() else {
+            throw OperatorError(.process, "the file of root users is missing")
+        }
+        state.roles["root"] = []
+        for account in users.accounts.map(machine.aliased) {
+            state.users[account.name] = AuthState.User(password: account.password, roles: ["root"])
+        }
+        return state
+    }
+
+    func decides(_ plan: Plan, _ seen: Observation) {
+        for case .rebuild(let step) in plan.steps {
+            switch step {
+            case .promoteStandby where seen.members.first?.directory == .intact: continue
+            case .buildSeed, .usePreparedSeed, .promoteStandby:
+                seedNeedsAuthentication = seen.spec.auth.enabled == true
+            default: continue
+            }
+        }
+    }
+
+    /// A member has opened its data.
+    func starts(_ process: SimulatedProcess, _ replica: Replica) {
+        if let known = world.history.timelines[replica.clusterID] {
+            known.extend(with: replica, at: stage.now)
+            guard process.minor < known.story.version else { return }
+            let versions = "3.\(process.minor) in a cluster of 3.\(known.story.version)"
+            return report(SiteChecker.versions, "\(process.name) was started as etcd \(versions)")
+        }
+        var origin = Timeline.Origin.empty
+        if let data = seeds[replica.clusterID] {
+            origin = checkRebuilt(data)
+            checkAuthentication(ofRebuilt: replica)
+        } else if timeline != nil || source != nil {
+            report(SiteChecker.data, "an empty cluster took the place of one with data")
+        }
+        timeline = Timeline(replica, origin, after: timeline ?? source?.timeline, at: stage.now)
+        world.history.timelines[replica.clusterID] = timeline
+    }
+
+    func report(_ checker: String, _ text: String) {
+        stage.report(checker, "site \(name): \(text)")
+    }
+}
+
+/// The names of the checks. Their code is in the extensions of `Site`.
+enum SiteChecker {
+    static let data = "right data"
+    static let access = "right access"
+    static let status = "true status"
+    static let versions = "no member starts below the cluster version (21)"
+}

@@ -1,0 +1,162 @@
+import ClusterAPI
+import Planning
+package import SeededRandom
+package import SimulationKit
+
+/// A run of a `SiteWorld`: faults and edits for a while, after which every site must come to what
+/// is declared.
+package final class SiteSimulation {
+    package static let checkerNames =
+        [SiteChecker.data, SiteChecker.access, SiteChecker.status, SiteChecker.versions]
+        + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
+
+    /// They assume that nothing deletes a key, and that only a snapshot file is restored.
+    private static let replacedCheckers = [
+        OperatorChecker.loss, OperatorChecker.end, OperatorChecker.haste, OperatorChecker.target,
+        OperatorChecker.safety,
+    ]
+    /// Seconds. A failed backup is retried within half an hour.
+    private static let timeToConverge = 2_700
+    private static let timeToFixAccess = 120
+
+    private let options: Options
+    private let world: SiteWorld
+    private var clients: Generator
+    private var writes = 0
+
+    package init(_ seed: Seed, _ options: Options, _ trace: Trace) {
+        self.options = options
+        world = SiteWorld(Stage(seed, Network.Options(), trace), options)
+        world.stage.ignored = options.ignored + Self.replacedCheckers
+        clients = seed.generator(for: 5)
+    }
+
+    private var stage: Stage { world.stage }
+
+    package func run() -> Report {
+        var spec = SiteSpec(
+            replicas: options.operators.replicas,
+            minor: options.sites.minor,
+            isContinuous: options.sites.isContinuous,
+            hasAuthentication: options.sites.hasAuthentication,
+            stores: ["/stores/first"] + (options.sites.hasSecondStore ? [SiteSpec.secondStore] : [])
+        )
+        spec.users["ann"] = SiteSpec.User()
+        world.addSite(spec)
+        write()
+        supervise()
+        let schedule = FaultSchedule(stage, options.faults) { [unowned world] in world.inject($0, &$1) }
+        schedule.start()
+        stage.note(.phase, -1) { "--- faults for \(options.duration)ms" }
+        run(for: options.duration / 1_000)
+        stage.note(.phase, -1) { "--- faults stop" }
+        schedule.stop()
+        for site in world.living { site.machine.run?.changesLeft = nil }
+        checkConvergence()
+        let report = Report(stage, operations: writes)
+        world.close()
+        withExtendedLifetime(schedule) {}
+        return report
+    }
+
+    private var hasEnded: Bool { !stage.violations.isEmpty || world.hasMetKnownFault }
+
+    /// Runs until the condition holds, which is tested every five seconds.
+    private func run(for seconds: Int, until condition: () -> Bool = { false }) {
+        var next = 0
+        _ = stage.run(atMost: seconds * 1_000_000) {
+            world.stagehand.drain()
+            if hasEnded || stage.now < next { return hasEnded }
+            next = stage.now + 5_000_000
+            return condition()
+        }
+    }
+
+    /// Writes and deletes keys under the users' prefixes. No value is written twice.
+    private func write() {
+        stage.plan(in: clients.within(500_000...12_000_000)) { [unowned self] in
+            defer { write() }
+            let (site, user) = (world.primary, clients.pick(SiteWorld.userNames))
+            guard let leader = site.leader, !site.isRewinding(user) else { return }
+            writes += 1
+            let key = "/\(user)/\(clients.below(4))"
+            let deletes = leader.story.store[key] != nil && clients.chance(0.2)
+            let command: Command = deletes ? .delete(key: key) : .put(key: key, value: "v\(writes)")
+            _ = site.machine.propose(command, to: leader)
+            world.history.observe(leader)
+        }
+    }
+
+    /// Runs the checkers, and does what a supervisor and an SRE would.
+    private func supervise() {
+        stage.plan(in: 5_000_000) { [unowned self] in
+            for site in world.living {
+                for replica in site.machine.processes.compactMap(\.active) { world.history.observe(replica) }
+                site.checkRewinds()
+                site.checkStatus()
+                site.machine.startOperator()
+                site.withdrawFailedRestore()
+            }
+            // A new standby would follow a destroyed primary until its successor has a backup.
+            let primary = world.primary
+            if options.sites.hasStandby, world.standby == nil, let timeline = primary.timeline,
+                primary.buckets[0].reach(of: timeline.clusterID, asOf: stage.now) != nil
+            {
+                world.addStandby()
+            }
+            supervise()
+        }
+    }
+
+    private func checkConvergence() {
+        run(for: Self.timeToConverge) { world.living.allSatisfy { $0.unsettled == nil } }
+        for site in world.living where !hasEnded {
+            guard let why = site.unsettled else { continue }
+            let ready = site.machine.status?.condition(.ready)?.message ?? ""
+            site.report(OperatorChecker.convergence, "after \(Self.timeToConverge)s, \(why): \(ready)")
+        }
+        let site = world.primary
+        var difference: String?
+        run(for: Self.timeToFixAccess) {
+            difference = site.leader.map { site.accessDifference(in: $0.story.auth) } ?? "no leader"
+            return difference == nil
+        }
+        guard !hasEnded, let difference else { return }
+        site.report(SiteChecker.access, "\(Self.timeToFixAccess)s after the cluster settled, \(difference)")
+    }
+}
+
+extension Site {
+    /// A rebuild or retention may have taken away what the restore names.
+    fileprivate func withdrawFailedRestore() {
+        guard let request = spec.restore, let status = machine.status?.restore,
+            status.id == request.id, status.phase == .failed,
+            stage.now - request.askedAt > 400_000_000
+        else { return }
+        machine.note(.fault, "restore \(request.id) is withdrawn: \(status.message)")
+        spec.restore = nil
+    }
+
+    /// How the site is not as declared; nil if it is.
+    fileprivate var unsettled: String? {
+        guard let record = machine.record, let status = machine.status,
+            status.condition(.ready)?.status == .true, stage.now - editedAt > 20_000_000
+        else { return "the cluster is not Ready" }
+        if isStandby { return record.isStandby ? nil : "the standby was promoted unasked" }
+        guard let leader, record.activity == .serving, record.rollout == nil,
+            leader.roster.voters.count == spec.replicas
+        else { return "the members are not as declared" }
+        guard leader.story.version == spec.minor, leader.story.downgrade == nil,
+            machine.processes.allSatisfy({ $0.minor == spec.minor })
+        else { return "the members do not run etcd 3.\(spec.minor)" }
+        if let id = spec.restore?.id, !record.hasRestored(id) { return "\(id) has not run" }
+        if let name = spec.users.keys.sorted().first(where: isRewinding) {
+            return "the rewind of \(name) has not ended"
+        }
+        let recent = timeline?.revision(asOf: stage.now - (spec.isContinuous ? 60 : 300) * 1_000_000)
+        for bucket in buckets where bucket.reach(of: leader.clusterID, asOf: stage.now) ?? -1 < recent ?? 0 {
+            return "\(bucket.path) lacks recent writes"
+        }
+        return status.condition(.backupHealthy)?.status == .true ? nil : "BackupHealthy is not True"
+    }
+}

@@ -1,0 +1,89 @@
+/// What a site's user has declared.
+struct SiteSpec {
+    static let secondStore = "/stores/second"
+
+    /// The source of a restore or rewind.
+    struct Request {
+        let id: String
+        let clusterID: UInt64
+        let revision: Int64
+        /// Nil to name the revision instead.
+        let backup: String?
+        let askedAt: Int
+
+        fileprivate var text: String {
+            let from = "from: { backup: \(backup ?? "latest") }"
+            let to = backup == nil ? ", to: { revision: \(revision) }" : ""
+            return "id: \(id), \(from)\(to)"
+        }
+    }
+
+    struct User {
+        /// It may write the prefix with its name, and perhaps read this one.
+        var reads: String?
+        var rotation = 0
+        var rewind: Request?
+
+        func text(name: String) -> String {
+            let extra = reads.map { ", { prefix: /\($0)/, access: Read }" } ?? ""
+            return """
+                apiVersion: etcd-operator.dev/v1alpha1
+                kind: EtcdUser
+                metadata: { name: \(name) }
+                spec:
+                  cluster: world
+                  permissions: [{ prefix: /\(name)/, access: ReadWrite }\(extra)]
+                  rotatePassword: "\(rotation)"
+                  \(rewind.map { "restore: { \($0.text) }" } ?? "# no rewind")
+
+                """
+        }
+
+        func permissions(name: String) -> Set<AuthState.Permission> {
+            func range(_ prefix: String, _ access: String) -> AuthState.Permission {
+                .init(key: "/\(prefix)/", rangeEnd: "/\(prefix)0", access: access)
+            }
+            return Set([range(name, "ReadWrite")] + (reads.map { [range($0, "Read")] } ?? []))
+        }
+    }
+
+    var replicas: Int
+    var minor: Int
+    var isContinuous: Bool
+    var hasAuthentication: Bool
+    /// The primary store first.
+    var stores: [String]
+    var restarts = 0
+    var restore: Request?
+    /// The store of a standby's source.
+    var follows: String?
+    var promotes = false
+    var users: [String: User] = [:]
+
+    var text: String {
+        func store(_ path: String) -> String { "store: { file: { path: \(path) } }" }
+        let standby = follows.map { "{ cluster: world, \(store($0)), promote: \(promotes) }" }
+        return """
+            apiVersion: etcd-operator.dev/v1alpha1
+            kind: EtcdCluster
+            metadata: { name: world }
+            spec:
+              replicas: \(replicas)
+              restartedAt: "\(restarts)"
+              engine: { type: embedded, embedded: { compatibility: "3.\(minor)" } }
+              auth: { enabled: \(hasAuthentication) }
+              healing:
+                quorumLoss: { after: 10s }
+                dataLoss: { after: 10s }
+              backup:
+                schedule: "*/4 * * * *"
+                \(store(stores[0]))
+                \(stores.count > 1 ? "secondary: { \(store(stores[1])) }" : "# one store")
+                continuous: { enabled: \(isContinuous), flushInterval: 10s }
+                retention: { policy: KeepLast, keepLast: 3 }
+              \(restore.map { "restore: { \($0.text), allowOldUsers: true }" } ?? "# no restore")
+              \(standby.map { "standby: \($0)" } ?? "# no standby")
+
+            """
+    }
+}

@@ -1,0 +1,72 @@
+import SeededRandom
+
+/// What a seed chooses for the world of sites.
+package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
+    package var isContinuous = true
+    package var hasSecondStore = false
+    package var hasStandby = false
+    /// A promoted standby writes its backups to its source's store, under the same name.
+    package var sharesStore = false
+    package var hasAuthentication = false
+    /// The members' minor version of etcd 3.
+    package var minor = 5
+    package var bug: SiteBug?
+
+    package var description: String {
+        var parts = ["etcd 3.\(minor)", isContinuous ? "continuous backup" : "full backups only"]
+        if hasSecondStore { parts.append("two stores") }
+        if hasStandby { parts.append(sharesStore ? "a standby on the same store" : "a standby") }
+        if hasAuthentication { parts.append("authentication") }
+        if let bug { parts.append("injected bug \(bug.rawValue)") }
+        return parts.joined(separator: ", ")
+    }
+}
+
+/// Bugs that the world of sites injects at the operator's ports, to test its checkers.
+package enum SiteBug: String, Sendable, CaseIterable {
+    /// Replaying the delta log leaves out the last change.
+    case dropsLastChange
+    /// The operator's requests to revoke a permission do nothing.
+    case keepsPermissions
+    /// A restore turns authentication off.
+    case opensRestoredData
+    /// The store confirms delta log segments that it does not keep.
+    case losesSegments
+
+    fileprivate var faults: [Fault] {
+        switch self {
+        case .dropsLastChange, .opensRestoredData: [.totalLoss]
+        case .keepsPermissions: [.users, .userDrift]
+        case .losesSegments: []
+        }
+    }
+}
+
+extension Options {
+    mutating func drawSites(_ seed: Seed) {
+        var generator = seed.generator(for: 8)
+        duration = 1_000 * generator.within(300...900)
+        operators.replicas = generator.pick([1, 3, 3])
+        operators.lag = generator.pick([0, 0.1])
+        operators.slowest = generator.pick([2_000, 20_000, 100_000])
+        sites.isContinuous = generator.chance(0.75)
+        sites.hasSecondStore = generator.chance(0.3)
+        sites.hasStandby = generator.chance(0.5)
+        sites.sharesStore = generator.chance(0.5)
+        sites.hasAuthentication = generator.chance(0.6)
+        sites.minor = generator.within(5...7)
+        faults = FaultRates()
+        for fault in Fault.ofSites {
+            let isOn = generator.chance([.failover, .users, .rewind].contains(fault) ? 0.7 : 0.4)
+            let interval = generator.pick([40_000, 120_000, 300_000])
+            if isOn { faults[fault] = interval }
+        }
+    }
+
+    /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.
+    mutating func inject(_ bug: SiteBug) {
+        sites = SiteOptions(hasAuthentication: true, bug: bug)
+        faults = FaultRates()
+        for fault in bug.faults { faults[fault] = 60_000 }
+    }
+}
