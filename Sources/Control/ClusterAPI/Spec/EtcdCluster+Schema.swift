@@ -3,10 +3,7 @@ extension EtcdCluster {
     package static let schema = Schema<EtcdCluster>(
         summary: "EtcdCluster describes the desired and observed state of an etcd cluster.",
         groups: allGroups,
-        fields: metadataFields(
-            name: maxNameLength,
-            "Name of the cluster, unique within its namespace. Members are named <name>-<number>."
-        ) + allSpecFields,
+        fields: allFields,
         refusals: refusals,
         rules: rules,
         status: statusFields,
@@ -20,11 +17,14 @@ extension EtcdCluster {
         storeObjectGroups, secondStoreGroups, standbyGroups,
     ].flatMap(\.self)
 
-    private static let allSpecFields: [SchemaField<EtcdCluster>] = [
+    static let allFields: [SchemaField<EtcdCluster>] = [
+        metadataFields(
+            name: maxNameLength,
+            "Name of the cluster, unique within its namespace. Members are named <name>-<number>."
+        ),
         specFields, adoptionFields, volumeFields, securityFields, objectFields, podFields,
-        workPodFields,
-        serviceFields, backupFields, continuousFields, storeObjectFields, secondStoreFields,
-        restoreFields, standbyFields,
+        workPodFields, serviceFields, backupFields, continuousFields, storeObjectFields,
+        secondStoreFields, restoreFields, standbyFields,
     ].flatMap(\.self)
 
     private static let groups = [
