@@ -67,20 +67,7 @@ extension EtcdBackup {
             )
         ],
         refusals: FieldRefusal.common,
-        status: [
-            StatusField("status", .object, "Observed state of the backup."),
-            StatusField(
-                "status.phase",
-                .text,
-                "Phase of the backup. One of "
-                    + "\(Status.Phase.allCases.map(\.rawValue).joined(separator: ", "))."
-            ),
-            StatusField("status.message", .text, "Why the backup is still pending."),
-            StatusField("status.backup", .text, "Name of the backup in the backup store."),
-            StatusField("status.time", .time, "Time at which the backup started."),
-            StatusField("status.revision", .integer, "Last revision included in the backup."),
-            StatusField("status.size", .integer, "Size of the backup in the store, in bytes."),
-        ],
+        status: StatusField.status(statusFields, "Observed state of the backup."),
         columns: [
             PrinterColumn("Cluster", "string", "spec.cluster"),
             PrinterColumn("Status", "string", "status.phase"),
@@ -90,4 +77,17 @@ extension EtcdBackup {
             PrinterColumn("Age", "date", "metadata.creationTimestamp"),
         ]
     )
+
+    private static let statusFields: [StatusField] = [
+        .text(
+            "phase",
+            "Phase of the backup. One of "
+                + "\(Status.Phase.allCases.map(\.rawValue).joined(separator: ", "))."
+        ),
+        .text("message", "Why the backup is still pending."),
+        .text("backup", "Name of the backup in the backup store."),
+        .time("time", "Time at which the backup started."),
+        .integer("revision", "Last revision included in the backup."),
+        .integer("size", "Size of the backup in the store, in bytes."),
+    ]
 }

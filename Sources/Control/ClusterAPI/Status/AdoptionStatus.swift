@@ -28,18 +28,13 @@ package struct AdoptionStatus: Hashable, Sendable, Codable {
     }
 
     static let fields: [StatusField] = [
-        StatusField("status.adoption", .object, "Progress of spec.adopt on Kubernetes."),
-        StatusField("status.adoption.statefulSet", .text, "StatefulSet that is being adopted."),
-        StatusField(
-            "status.adoption.stage",
-            .choice(Stage.allCases.map(\.rawValue)),
+        .text("statefulSet", "StatefulSet that is being adopted."),
+        .choice(
+            "stage",
+            Stage.allCases.map(\.rawValue),
             "Current stage. The adoption can be canceled until Retiring."
         ),
-        StatusField(
-            "status.adoption.onHold",
-            .boolean,
-            "True once the adoption has stopped for the action Hold."
-        ),
-        StatusField("status.adoption.nextSteps", .texts, "What is left for you to do."),
+        .boolean("onHold", "True once the adoption has stopped for the action Hold."),
+        .texts("nextSteps", "What is left for you to do."),
     ]
 }

@@ -11,17 +11,7 @@ package struct AuthStatus: Hashable, Sendable, Codable {
     }
 
     static let fields: [StatusField] = [
-        StatusField(
-            "status.auth",
-            .object,
-            "State of authentication, once it is known. Absent for a cluster that uses neither "
-                + "authentication nor TLS."
-        ),
-        StatusField("status.auth.enabled", .boolean, "Whether members require a login."),
-        StatusField(
-            "status.auth.managed",
-            .boolean,
-            "Whether the operator controls it, because spec.auth.enabled is set."
-        ),
+        .boolean("enabled", "Whether members require a login."),
+        .boolean("managed", "Whether the operator controls it, because spec.auth.enabled is set."),
     ]
 }

@@ -60,26 +60,13 @@ package struct DataLossStatus: Hashable, Sendable, Codable {
 
 extension DataLossStatus {
     static let fields: [StatusField] = [
-        StatusField(
-            "status.lastDataLoss",
-            .object,
-            "Writes lost in the last recovery from a lost majority or restore after a total loss."
-        ),
-        field("incarnation", .integer, "Incarnation that started with the recovered data."),
-        field("time", .time, "Time of the recovery."),
-        field("source", .text, "Surviving member or backup that the data came from."),
-        field("highestRevision", .integer, "The cluster had reached at least this revision."),
-        field("highestRevisionTime", .time, "Time at which the highest revision was observed."),
-        field("recoveredRevision", .integer, "Revision that was recovered, before it was bumped."),
-        field("recoveredTime", .time, "The recovered data has every write before this time."),
-        field("seconds", .integer, "Seconds from recoveredTime to highestRevisionTime."),
+        .integer("incarnation", "Incarnation that started with the recovered data."),
+        .time("time", "Time of the recovery."),
+        .text("source", "Surviving member or backup that the data came from."),
+        .integer("highestRevision", "The cluster had reached at least this revision."),
+        .time("highestRevisionTime", "Time at which the highest revision was observed."),
+        .integer("recoveredRevision", "Revision that was recovered, before it was bumped."),
+        .time("recoveredTime", "The recovered data has every write before this time."),
+        .integer("seconds", "Seconds from recoveredTime to highestRevisionTime."),
     ]
-
-    private static func field(
-        _ name: String,
-        _ kind: StatusField.Kind,
-        _ summary: String
-    ) -> StatusField {
-        StatusField("status.lastDataLoss.\(name)", kind, summary)
-    }
 }

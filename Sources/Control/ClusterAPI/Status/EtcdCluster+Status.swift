@@ -1,317 +1,216 @@
 extension EtcdCluster {
-    /// What the operator reports of a cluster, group by group.
-    static let statusFields: [StatusField] = [
-        overview, conditions, members, work, DataLossStatus.fields, TLSStatus.fields,
-        AuthStatus.fields, ReplacementStatus.fields, AdoptionStatus.fields, StandbyStatus.fields,
-        restore(StatusField("status.restore", .object, "Status of the most recent spec.restore.")),
-        restore(
-            StatusField(
-                "status.restores",
-                .list(key: "id"),
-                "The last ten restores that were started, newest first."
-            )
-        ),
-    ].flatMap(\.self)
+    /// The fields of `ClusterStatus`.
+    static let statusFields = StatusField.status(
+        clusterStatus,
+        "Most recently observed state of the cluster."
+    )
 
-    private static let work = [
-        StatusField("status.plan", .object, "The operator's next action."),
-        StatusField("status.plan.next", .text, "The next step, if any."),
-        StatusField("status.plan.reason", .text, "Reason for the current plan."),
-        StatusField(
-            "status.plan.waitingFor",
-            .text,
-            "What the operator is waiting for before it continues."
+    private static let clusterStatus: [StatusField] = [
+        .text(
+            "phase",
+            "One-word summary for display, such as Running. Automation should use the conditions "
+                + "instead."
         ),
-        StatusField(
-            "status.plan.blockedBy",
-            .text,
+        .integer("observedGeneration", "The metadata.generation that this status reflects."),
+        .time("updated", "Time at which the status last changed."),
+        .text("clusterID", "etcd cluster ID, in hexadecimal."),
+        .integer(
+            "incarnation",
+            "Starts at 1 and increases each time the cluster is restored from a backup or "
+                + "recovered from a surviving member."
+        ),
+        .text("leader", "Name of the current leader."),
+        .integer("revision", "Latest revision of the key-value store."),
+        .integer("dbSize", "Size of the largest member database, in bytes."),
+        .text("version", "Lowest etcd version reported by any member."),
+        .integer("replicas", "Number of members."),
+        .integer("readyReplicas", "Number of healthy voting members."),
+        .text("selector", "Label selector of the member Pods on Kubernetes."),
+        .text("serviceURL", "URL of the Service for clients on Kubernetes."),
+        .text("dbSizeText", "dbSize with a unit, for `kubectl get`."),
+        .texts("endpoints", "Client URLs, in member order."),
+        .texts(
+            "warnings",
+            "Warnings about the spec, such as fields that have no effect, and about volumes that "
+                + "are too small."
+        ),
+        .list(
+            "conditions",
+            key: "type",
+            conditionStatus,
+            "Current conditions of the cluster. Types: "
+                + Condition.Kind.allCases.map(\.rawValue).joined(separator: ", ") + "."
+        ),
+        .list(
+            "members",
+            key: "name",
+            memberStatus,
+            "Status of each member, ordered by member number."
+        ),
+        .object("plan", planStatus, "The operator's next action."),
+        .object("backup", backupStatus, "Status of the cluster's backups, if any."),
+        .object(
+            "lastDataLoss",
+            DataLossStatus.fields,
+            "Writes lost in the last recovery from a lost majority or restore after a total loss."
+        ),
+        .object("tls", TLSStatus.fields, "State of the certificates, while any are in use."),
+        .object(
+            "auth",
+            AuthStatus.fields,
+            "State of authentication, once it is known. Absent for a cluster that uses neither "
+                + "authentication nor TLS."
+        ),
+        .object(
+            "replacement",
+            ReplacementStatus.fields,
+            "The current request to replace a member."
+        ),
+        .object("adoption", AdoptionStatus.fields, "Progress of spec.adopt on Kubernetes."),
+        .object("standby", StandbyStatus.fields, "Progress of spec.standby, until the promotion."),
+        .object("restore", restoreStatus, "Status of the most recent spec.restore."),
+        .list(
+            "restores",
+            key: "id",
+            restoreStatus,
+            "The last ten restores that were started, newest first."
+        ),
+    ]
+
+    static let conditionStatus: [StatusField] = [
+        .text("type", isRequired: true, "Type of the condition."),
+        .choice(
+            "status",
+            Condition.Status.allCases.map(\.rawValue),
+            isRequired: true,
+            "Status of the condition: True, False or Unknown."
+        ),
+        .text("reason", isRequired: true, "Machine-readable CamelCase reason for the status."),
+        .text("message", isRequired: true, "Human-readable explanation of the status."),
+        .time(
+            "lastTransitionTime",
+            isRequired: true,
+            "Last time the condition changed from one status to another."
+        ),
+        .integer(
+            "observedGeneration",
+            "The metadata.generation that the condition was evaluated for."
+        ),
+    ]
+
+    private static let memberStatus: [StatusField] = [
+        .text(
+            "name",
+            isRequired: true,
+            "Name of the member, <cluster>-<number>. Numbers are never reused."
+        ),
+        .text("id", "etcd member ID, in hexadecimal."),
+        .text("role", words("Raft role of the member", MemberStatus.Role.allCases.map(\.rawValue))),
+        .text(
+            "health",
+            words("Health of the member", MemberStatus.Health.allCases.map(\.rawValue))
+        ),
+        .text("message", "Explanation of the member's health."),
+        .time("since", "Time at which the member's health last changed."),
+        .text("version", "etcd version reported by the member."),
+        .integer("dbSize", "Size of the member's database, in bytes."),
+        .integer("revision", "Latest revision on the member."),
+        .time("revisionTime", "Time at which the member was last found healthy at a new revision."),
+        .integer(
+            "slot",
+            "Index of the member's port pair in the cluster's port block, starting at 0."
+        ),
+        .integer("restarts", "Number of times the member has been restarted."),
+        .integer("processID", "Process ID of the member, while it is running."),
+        .text("clientURL", "URL on which the member serves clients."),
+        .text("peerURL", "URL on which the member serves its peers."),
+    ]
+
+    private static let planStatus: [StatusField] = [
+        .text("next", "The next step, if any."),
+        .text("reason", "Reason for the current plan."),
+        .text("waitingFor", "What the operator is waiting for before it continues."),
+        .text(
+            "blockedBy",
             "One-word reason why the operator is blocked. See the conditions for details."
         ),
-        StatusField("status.plan.jobs", .texts, "Backup jobs that are due, if any."),
-        StatusField("status.plan.objects", .texts, "Pending changes to Pods and PVCs, if any."),
-        StatusField("status.backup", .object, "Status of the cluster's backups, if any."),
-        StatusField("status.backup.store", .text, "Location of the backup store."),
-        StatusField("status.backup.count", .integer, "Number of backups in the store."),
-        StatusField("status.backup.last", .text, "Name of the latest backup."),
-        StatusField("status.backup.time", .time, "Time at which the latest backup started."),
-        StatusField(
-            "status.backup.revision",
-            .integer,
-            "Last revision included in the latest backup."
-        ),
-        StatusField(
-            "status.backup.size",
-            .integer,
-            "Size of the latest backup in the store, in bytes."
-        ),
-        StatusField("status.backup.next", .time, "Time of the next scheduled backup."),
-        StatusField("status.backup.underWay", .text, "Backup operation in progress, if any."),
-        StatusField("status.backup.message", .text, "Why the last backup attempt failed."),
-        StatusField("status.backup.secondary", .object, "Status of the secondary backup store."),
-        StatusField("status.backup.secondary.store", .text, "Location of the secondary store."),
-        StatusField(
-            "status.backup.secondary.count",
-            .integer,
-            "Number of backups in the secondary store."
-        ),
-        StatusField(
-            "status.backup.secondary.last",
-            .text,
-            "Name of the latest backup in the secondary store."
-        ),
-        StatusField(
-            "status.backup.secondary.time",
-            .time,
-            "Time at which the latest backup in the secondary store started."
-        ),
-        StatusField(
-            "status.backup.secondary.behindSince",
-            .time,
+        .texts("jobs", "Backup jobs that are due, if any."),
+        .texts("objects", "Pending changes to Pods and PVCs, if any."),
+    ]
+
+    private static let backupStatus: [StatusField] = [
+        .text("store", "Location of the backup store."),
+        .integer("count", "Number of backups in the store."),
+        .text("last", "Name of the latest backup."),
+        .time("time", "Time at which the latest backup started."),
+        .integer("revision", "Last revision included in the latest backup."),
+        .integer("size", "Size of the latest backup in the store, in bytes."),
+        .time("next", "Time of the next scheduled backup."),
+        .text("underWay", "Backup operation in progress, if any."),
+        .text("message", "Why the last backup attempt failed."),
+        .object("secondary", secondaryStatus, "Status of the secondary backup store."),
+        .object("log", logStatus, "Status of the delta log written by continuous backup."),
+        .object("recoverable", recoverableStatus, "Range of points in time that can be restored."),
+        .object("drill", drillStatus, "Result of the last restore drill."),
+    ]
+
+    private static let secondaryStatus: [StatusField] = [
+        .text("store", "Location of the secondary store."),
+        .integer("count", "Number of backups in the secondary store."),
+        .text("last", "Name of the latest backup in the secondary store."),
+        .time("time", "Time at which the latest backup in the secondary store started."),
+        .time(
+            "behindSince",
             "Time of the oldest backup or delta log segment that the secondary store still has "
                 + "to receive. Absent when it is up to date."
         ),
-        StatusField(
-            "status.backup.secondary.message",
-            .text,
-            "Why the secondary store cannot be read or written."
-        ),
-        StatusField(
-            "status.backup.log",
-            .object,
-            "Status of the delta log written by continuous backup."
-        ),
-        StatusField(
-            "status.backup.log.first",
-            .integer,
-            "First revision that can be restored from the delta log."
-        ),
-        StatusField(
-            "status.backup.log.revision",
-            .integer,
-            "Last revision that can be restored from the delta log."
-        ),
-        StatusField("status.backup.log.time", .time, "Time up to which all changes are saved."),
-        StatusField(
-            "status.backup.log.message",
-            .text,
+        .text("message", "Why the secondary store cannot be read or written."),
+    ]
+
+    private static let logStatus: [StatusField] = [
+        .integer("first", "First revision that can be restored from the delta log."),
+        .integer("revision", "Last revision that can be restored from the delta log."),
+        .time("time", "Time up to which all changes are saved."),
+        .text(
+            "message",
             "Why newer changes are not being saved. For one day after a gap in the delta log, "
                 + "gives the cause of the gap."
         ),
-        StatusField(
-            "status.backup.recoverable",
-            .object,
-            "Range of points in time that can be restored."
-        ),
-        StatusField("status.backup.recoverable.from", .object, "Earliest restorable point."),
-        StatusField(
-            "status.backup.recoverable.from.revision",
-            .integer,
-            "Earliest restorable revision."
-        ),
-        StatusField(
-            "status.backup.recoverable.from.time",
-            .time,
-            "Time at which the earliest restorable revision was saved."
-        ),
-        StatusField("status.backup.recoverable.to", .object, "Latest restorable point."),
-        StatusField(
-            "status.backup.recoverable.to.revision",
-            .integer,
-            "Latest restorable revision."
-        ),
-        StatusField(
-            "status.backup.recoverable.to.time",
-            .time,
-            "Time up to which all changes are saved."
-        ),
-        StatusField(
-            "status.backup.drill",
-            .object,
-            "Result of the last restore drill."
-        ),
-        StatusField("status.backup.drill.time", .time, "Time at which the drill started."),
-        StatusField(
-            "status.backup.drill.message",
-            .text,
-            "What the drill restored, or why it failed."
-        ),
-        StatusField(
-            "status.backup.drill.seconds",
-            .integer,
+    ]
+
+    private static let recoverableStatus: [StatusField] = [
+        .object("from", earliestPointStatus, "Earliest restorable point."),
+        .object("to", latestPointStatus, "Latest restorable point."),
+    ]
+
+    private static let earliestPointStatus: [StatusField] = [
+        .integer("revision", "Earliest restorable revision."),
+        .time("time", "Time at which the earliest restorable revision was saved."),
+    ]
+
+    private static let latestPointStatus: [StatusField] = [
+        .integer("revision", "Latest restorable revision."),
+        .time("time", "Time up to which all changes are saved."),
+    ]
+
+    private static let drillStatus: [StatusField] = [
+        .time("time", "Time at which the drill started."),
+        .text("message", "What the drill restored, or why it failed."),
+        .integer(
+            "seconds",
             "Seconds until a temporary member served the restored data. Set only if the drill "
                 + "passed."
         ),
     ]
 
-    /// A restore, or a list of them, with its fields.
-    private static func restore(_ group: StatusField) -> [StatusField] {
-        func field(_ name: String, _ kind: StatusField.Kind, _ summary: String) -> StatusField {
-            StatusField("\(group.path).\(name)", kind, isRequired: name == "id", summary)
-        }
-        return [
-            group,
-            field("id", .text, "ID of the restore."),
-            field(
-                "phase",
-                .text,
-                words("Phase of the restore", RestoreStatus.Phase.allCases.map(\.rawValue))
-            ),
-            field("message", .text, "Source of the restore, its progress, or why it failed."),
-            field("time", .time, "Time at which the restore entered this phase."),
-            field(
-                "revision",
-                .integer,
-                "Revision that was restored, before the revision was bumped."
-            ),
-            field(
-                "authAsOf",
-                .time,
-                "Point in time that the restored users, roles and passwords date from."
-            ),
-            field("seconds", .integer, "Seconds until the cluster was available again."),
-        ]
-    }
-
-    private static let overview = [
-        StatusField("status", .object, "Most recently observed state of the cluster."),
-        StatusField(
-            "status.phase",
-            .text,
-            "One-word summary for display, such as Running. Automation should use the conditions "
-                + "instead."
-        ),
-        StatusField(
-            "status.observedGeneration",
-            .integer,
-            "The metadata.generation that this status reflects."
-        ),
-        StatusField("status.updated", .time, "Time at which the status last changed."),
-        StatusField("status.clusterID", .text, "etcd cluster ID, in hexadecimal."),
-        StatusField(
-            "status.incarnation",
-            .integer,
-            "Starts at 1 and increases each time the cluster is restored from a backup or "
-                + "recovered from a surviving member."
-        ),
-        StatusField("status.leader", .text, "Name of the current leader."),
-        StatusField("status.revision", .integer, "Latest revision of the key-value store."),
-        StatusField("status.dbSize", .integer, "Size of the largest member database, in bytes."),
-        StatusField(
-            "status.version",
-            .text,
-            "Lowest etcd version reported by any member."
-        ),
-        StatusField("status.replicas", .integer, "Number of members."),
-        StatusField("status.readyReplicas", .integer, "Number of healthy voting members."),
-        StatusField("status.selector", .text, "Label selector of the member Pods on Kubernetes."),
-        StatusField("status.serviceURL", .text, "URL of the Service for clients on Kubernetes."),
-        StatusField("status.dbSizeText", .text, "dbSize with a unit, for `kubectl get`."),
-        StatusField(
-            "status.endpoints",
-            .texts,
-            "Client URLs, in member order."
-        ),
-        StatusField(
-            "status.warnings",
-            .texts,
-            "Warnings about the spec, such as fields that have no effect, and about volumes that "
-                + "are too small."
-        ),
-    ]
-
-    static let conditions = [
-        StatusField(
-            "status.conditions",
-            .list(key: "type"),
-            "Current conditions of the cluster. Types: "
-                + Condition.Kind.allCases.map(\.rawValue).joined(separator: ", ") + "."
-        ),
-        StatusField("status.conditions.type", .text, isRequired: true, "Type of the condition."),
-        StatusField(
-            "status.conditions.status",
-            .choice(Condition.Status.allCases.map(\.rawValue)),
-            isRequired: true,
-            "Status of the condition: True, False or Unknown."
-        ),
-        StatusField(
-            "status.conditions.reason",
-            .text,
-            isRequired: true,
-            "Machine-readable CamelCase reason for the status."
-        ),
-        StatusField(
-            "status.conditions.message",
-            .text,
-            isRequired: true,
-            "Human-readable explanation of the status."
-        ),
-        StatusField(
-            "status.conditions.lastTransitionTime",
-            .time,
-            isRequired: true,
-            "Last time the condition changed from one status to another."
-        ),
-        StatusField(
-            "status.conditions.observedGeneration",
-            .integer,
-            "The metadata.generation that the condition was evaluated for."
-        ),
-    ]
-
-    private static let members = [
-        StatusField(
-            "status.members",
-            .list(key: "name"),
-            "Status of each member, ordered by member number."
-        ),
-        StatusField(
-            "status.members.name",
-            .text,
-            isRequired: true,
-            "Name of the member, <cluster>-<number>. Numbers are never reused."
-        ),
-        StatusField("status.members.id", .text, "etcd member ID, in hexadecimal."),
-        StatusField(
-            "status.members.role",
-            .text,
-            words("Raft role of the member", MemberStatus.Role.allCases.map(\.rawValue))
-        ),
-        StatusField(
-            "status.members.health",
-            .text,
-            words("Health of the member", MemberStatus.Health.allCases.map(\.rawValue))
-        ),
-        StatusField("status.members.message", .text, "Explanation of the member's health."),
-        StatusField(
-            "status.members.since",
-            .time,
-            "Time at which the member's health last changed."
-        ),
-        StatusField("status.members.version", .text, "etcd version reported by the member."),
-        StatusField("status.members.dbSize", .integer, "Size of the member's database, in bytes."),
-        StatusField("status.members.revision", .integer, "Latest revision on the member."),
-        StatusField(
-            "status.members.revisionTime",
-            .time,
-            "Time at which the member was last found healthy at a new revision."
-        ),
-        StatusField(
-            "status.members.slot",
-            .integer,
-            "Index of the member's port pair in the cluster's port block, starting at 0."
-        ),
-        StatusField(
-            "status.members.restarts",
-            .integer,
-            "Number of times the member has been restarted."
-        ),
-        StatusField(
-            "status.members.processID",
-            .integer,
-            "Process ID of the member, while it is running."
-        ),
-        StatusField("status.members.clientURL", .text, "URL on which the member serves clients."),
-        StatusField("status.members.peerURL", .text, "URL on which the member serves its peers."),
+    private static let restoreStatus: [StatusField] = [
+        .text("id", isRequired: true, "ID of the restore."),
+        .text("phase", words("Phase of the restore", RestoreStatus.Phase.allCases.map(\.rawValue))),
+        .text("message", "Source of the restore, its progress, or why it failed."),
+        .time("time", "Time at which the restore entered this phase."),
+        .integer("revision", "Revision that was restored, before the revision was bumped."),
+        .time("authAsOf", "Point in time that the restored users, roles and passwords date from."),
+        .integer("seconds", "Seconds until the cluster was available again."),
     ]
 
     /// The members that serve and those that are wanted are two columns.

@@ -13,8 +13,7 @@ package struct ReplacementStatus: Hashable, Sendable, Codable {
     }
 
     static let fields: [StatusField] = [
-        StatusField("status.replacement", .object, "The current request to replace a member."),
-        StatusField("status.replacement.request", .text, "The request, which names a member ID."),
-        StatusField("status.replacement.refusal", .text, "Why the request was refused, if it was."),
+        .text("request", "The request, which names a member ID."),
+        .text("refusal", "Why the request was refused, if it was."),
     ]
 }

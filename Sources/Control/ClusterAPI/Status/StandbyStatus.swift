@@ -12,19 +12,13 @@ package struct StandbyStatus: Hashable, Sendable, Codable {
     }
 
     static let fields: [StatusField] = [
-        StatusField("status.standby", .object, "Progress of spec.standby, until the promotion."),
-        StatusField("status.standby.source", .text, "Cluster that is followed."),
-        StatusField("status.standby.backup", .text, "Full backup that the data is based on."),
-        StatusField("status.standby.revision", .integer, "Source's revision that the data has."),
-        StatusField("status.standby.time", .time, "When the source saved that revision."),
-        StatusField(
-            "status.standby.synced",
-            .time,
-            "When the standby last had everything in the source's store."
-        ),
-        StatusField(
-            "status.standby.lagSeconds",
-            .integer,
+        .text("source", "Cluster that is followed."),
+        .text("backup", "Full backup that the data is based on."),
+        .integer("revision", "Source's revision that the data has."),
+        .time("time", "When the source saved that revision."),
+        .time("synced", "When the standby last had everything in the source's store."),
+        .integer(
+            "lagSeconds",
             "Seconds since then. It excludes changes that the source has not uploaded."
         ),
     ]

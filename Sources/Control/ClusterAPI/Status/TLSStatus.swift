@@ -14,13 +14,8 @@ package struct TLSStatus: Hashable, Sendable, Codable {
     }
 
     static let fields: [StatusField] = [
-        StatusField("status.tls", .object, "State of the certificates, while any are in use."),
-        StatusField("status.tls.mode", .text, "Source of the certificates: Auto or Provided."),
-        StatusField(
-            "status.tls.expiresAt",
-            .time,
-            "Earliest expiry among the certificates in use."
-        ),
-        StatusField("status.tls.rotation", .text, "CA rotation in progress, if any."),
+        .text("mode", "Source of the certificates: Auto or Provided."),
+        .time("expiresAt", "Earliest expiry among the certificates in use."),
+        .text("rotation", "CA rotation in progress, if any."),
     ]
 }

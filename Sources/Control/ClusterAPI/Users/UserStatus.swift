@@ -55,39 +55,39 @@ package struct UserStatus: Hashable, Sendable, Codable {
         ]
     }
 
-    static let fields: [StatusField] =
-        [
-            StatusField("status", .object, "Observed state of the user."),
-            StatusField("status.observedGeneration", .integer, "Generation that this describes."),
-            StatusField("status.conditions", .list(key: "type"), "The condition Ready."),
-        ] + EtcdCluster.conditions.dropFirst() + [
-            StatusField("status.secretName", .text, "Secret that holds the credentials."),
-            StatusField("status.usage", .object, "Current keys that the user may write."),
-            StatusField("status.usage.time", .time, "When they were measured."),
-            StatusField("status.usage.keys", .integer, "Number of keys."),
-            StatusField(
-                "status.usage.bytes",
-                .integer,
-                "Size of keys and values, without history."
-            ),
-            StatusField(
-                "status.usage.ranges",
-                .list(key: "range"),
-                "The same for each permission."
-            ),
-            StatusField("status.usage.ranges.range", .text, isRequired: true, "Its keys."),
-            StatusField("status.usage.ranges.keys", .integer, "Number of keys."),
-            StatusField("status.usage.ranges.bytes", .integer, "Size of keys and values."),
-            StatusField("status.restore", .object, "The latest rewind."),
-            StatusField("status.restore.id", .text, "Its spec.restore.id."),
-            StatusField(
-                "status.restore.phase",
-                .choice(RewindStatus.Phase.allCases.map(\.rawValue)),
-                "Pending until it has ended. The other phases are final."
-            ),
-            StatusField("status.restore.message", .text, "What it changed, or why it has not."),
-            StatusField("status.restore.safetyBackup", .text, "Backup of the state before it."),
-        ]
+    static let fields = StatusField.status(userFields, "Observed state of the user.")
+
+    private static let userFields: [StatusField] = [
+        .integer("observedGeneration", "Generation that this describes."),
+        .list("conditions", key: "type", EtcdCluster.conditionStatus, "The condition Ready."),
+        .text("secretName", "Secret that holds the credentials."),
+        .object("usage", usageFields, "Current keys that the user may write."),
+        .object("restore", rewindFields, "The latest rewind."),
+    ]
+
+    private static let usageFields: [StatusField] = [
+        .time("time", "When they were measured."),
+        .integer("keys", "Number of keys."),
+        .integer("bytes", "Size of keys and values, without history."),
+        .list("ranges", key: "range", rangeFields, "The same for each permission."),
+    ]
+
+    private static let rangeFields: [StatusField] = [
+        .text("range", isRequired: true, "Its keys."),
+        .integer("keys", "Number of keys."),
+        .integer("bytes", "Size of keys and values."),
+    ]
+
+    private static let rewindFields: [StatusField] = [
+        .text("id", "Its spec.restore.id."),
+        .choice(
+            "phase",
+            RewindStatus.Phase.allCases.map(\.rawValue),
+            "Pending until it has ended. The other phases are final."
+        ),
+        .text("message", "What it changed, or why it has not."),
+        .text("safetyBackup", "Backup of the state before it."),
+    ]
 }
 
 /// One rewind of a user's keys.
