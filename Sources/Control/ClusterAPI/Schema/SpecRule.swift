@@ -9,31 +9,36 @@ struct SpecRule<Kind: Resource>: Sendable {
         func has(_ path: String) -> Bool { present.contains(FieldPath(parsing: path)) }
     }
 
-    let severity: SpecProblem.Severity
-    /// Where the problem is reported.
-    let path: FieldPath
-    /// The rule is not asked while one of these is itself wrong.
+    /// The rule is skipped while one of these fields has an error. The first is `path`.
     let involves: [FieldPath]
-    /// The same for an API server, which knows no warnings: nil for those.
+    /// The rule as an API server checks it; nil for a warning, which it cannot report.
     let cel: CELRule?
-    /// The problem, nil when there is none.
+    /// Returns the problem, or nil if there is none.
     let judge: @Sendable (Subject) -> String?
 
-    /// A rule that exists twice, once for each who checks it.
+    init(
+        _ path: String,
+        and others: [String],
+        cel: CELRule?,
+        judge: @escaping @Sendable (Subject) -> String?
+    ) {
+        involves = ([path] + others).map(FieldPath.init(parsing:))
+        self.cel = cel
+        self.judge = judge
+    }
+
+    /// The field at which the problem is reported.
+    var path: FieldPath { involves[0] }
+    var severity: SpecProblem.Severity { cel == nil ? .warning : .error }
+
+    /// A rule that both the operator and an API server check.
     static func error(
         _ path: String,
         and others: String...,
         cel: CELRule,
         judge: @escaping @Sendable (Subject) -> String?
     ) -> SpecRule {
-        let involved = ([path] + others).map(FieldPath.init(parsing:))
-        return SpecRule(
-            severity: .error,
-            path: involved[0],
-            involves: involved,
-            cel: cel,
-            judge: judge
-        )
+        SpecRule(path, and: others, cel: cel, judge: judge)
     }
 
     static func warning(
@@ -41,14 +46,7 @@ struct SpecRule<Kind: Resource>: Sendable {
         and others: String...,
         judge: @escaping @Sendable (Subject) -> String?
     ) -> SpecRule {
-        let involved = ([path] + others).map(FieldPath.init(parsing:))
-        return SpecRule(
-            severity: .warning,
-            path: involved[0],
-            involves: involved,
-            cel: nil,
-            judge: judge
-        )
+        SpecRule(path, and: others, cel: nil, judge: judge)
     }
 }
 

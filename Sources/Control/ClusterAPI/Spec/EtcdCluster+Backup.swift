@@ -279,18 +279,10 @@ extension EtcdCluster {
             return subject.has("spec.restore.from.backup")
                 ? nil : "requires spec.restore.from.backup; set it to latest"
         },
-        .error(
-            "spec.backup.continuous.enabled",
-            and: "spec.backup.store",
-            cel: CELRule(
-                at: "spec.backup",
-                "!has(self.continuous) || !self.continuous.enabled || \(celHasStore)",
-                says: "continuous.enabled requires a store"
-            )
-        ) { subject in
-            let backup = subject.cluster.spec.backup
-            return backup.continuous.isEnabled && !backup.store.isThere ? storeRequired : nil
-        },
+        requiresStore(
+            "continuous.enabled",
+            unless: "!has(self.continuous) || !self.continuous.enabled"
+        ) { $0.continuous.isEnabled },
     ]
 
     static let backupRules: [SpecRule<EtcdCluster>] = [
@@ -298,35 +290,30 @@ extension EtcdCluster {
         standbyRules,
     ].flatMap(\.self)
 
-    private static let celHasStore = StoreSchema.isSet(in: "self")
-    private static let storeRequired =
-        "requires a backup store; set one of file, s3, pvc, azure and gcs in spec.backup.store"
+    /// - Parameters:
+    ///   - field: A path below `spec.backup`.
+    ///   - isOff: The negation of `isOn`, in CEL.
+    private static func requiresStore(
+        _ field: String,
+        unless isOff: String,
+        isOn: @escaping @Sendable (ClusterSpec.Backup) -> Bool
+    ) -> SpecRule<EtcdCluster> {
+        let expression = "\(isOff) || \(StoreSchema.isSet(in: "self"))"
+        let cel = CELRule(at: "spec.backup", expression, says: "\(field) requires a store")
+        return .error("spec.backup.\(field)", and: "spec.backup.store", cel: cel) { subject in
+            let backup = subject.cluster.spec.backup
+            guard isOn(backup), !backup.store.isThere else { return nil }
+            return "requires a backup store; set one of file, s3, pvc, azure and gcs in "
+                + "spec.backup.store"
+        }
+    }
 
     private static let backupStoreRules: [SpecRule<EtcdCluster>] = [
-        .error(
-            "spec.backup.verify.schedule",
-            and: "spec.backup.store",
-            cel: CELRule(
-                at: "spec.backup",
-                "!has(self.verify) || self.verify.schedule == '' || \(celHasStore)",
-                says: "verify.schedule requires a store"
-            )
-        ) { subject in
-            let backup = subject.cluster.spec.backup
-            return backup.drillSchedule != nil && !backup.store.isThere ? storeRequired : nil
-        },
-        .error(
-            "spec.backup.schedule",
-            and: "spec.backup.store",
-            cel: CELRule(
-                at: "spec.backup",
-                "self.schedule == '' || \(celHasStore)",
-                says: "schedule requires a store"
-            )
-        ) { subject in
-            let backup = subject.cluster.spec.backup
-            return backup.schedule != nil && !backup.store.isThere ? storeRequired : nil
-        },
+        requiresStore(
+            "verify.schedule",
+            unless: "!has(self.verify) || self.verify.schedule == ''"
+        ) { $0.drillSchedule != nil },
+        requiresStore("schedule", unless: "self.schedule == ''") { $0.schedule != nil },
         .warning("spec.backup.timeZone", and: "spec.backup.schedule", "spec.backup.verify.schedule")
         { subject in
             let backup = subject.cluster.spec.backup

@@ -161,16 +161,10 @@ extension EtcdCluster {
         problem: @escaping @Sendable (Subject) -> String?
     ) -> SpecRule<EtcdCluster> {
         let field = FieldPath(parsing: path)
-        return SpecRule<EtcdCluster>(
-            severity: .warning,
-            path: field,
-            involves: [field] + others.map { FieldPath(parsing: $0) },
-            cel: nil,
-            judge: { subject in
-                guard subject.has(path), let message = problem(subject) else { return nil }
-                return isPrintedDefault(field, in: subject) ? nil : message
-            }
-        )
+        return SpecRule<EtcdCluster>(path, and: others, cel: nil) { subject in
+            guard subject.has(path), let message = problem(subject) else { return nil }
+            return isPrintedDefault(field, in: subject) ? nil : message
+        }
     }
 
     /// Whether the field has its default value in a spec that spells out every field, as the

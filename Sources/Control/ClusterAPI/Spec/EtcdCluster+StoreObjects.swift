@@ -44,16 +44,11 @@ extension EtcdCluster {
         let checks: [String] = names.map { "has(self.\($0))" }
         let verb = names.count == 1 ? "is" : "are"
         let message = "\(names.joined(separator: " and ")) \(verb) required"
-        return SpecRule<EtcdCluster>(
-            severity: .error,
-            path: FieldPath(parsing: group),
-            involves: ([group] + paths).map { FieldPath(parsing: $0) },
-            cel: CELRule(at: group, checks.joined(separator: " && "), says: message),
-            judge: { subject in
-                let isComplete = paths.allSatisfy { subject.has($0) }
-                return subject.has(group) && !isComplete ? message : nil
-            }
-        )
+        let cel = CELRule(at: group, checks.joined(separator: " && "), says: message)
+        return SpecRule<EtcdCluster>(group, and: paths, cel: cel) { subject in
+            let isComplete = paths.allSatisfy { subject.has($0) }
+            return subject.has(group) && !isComplete ? message : nil
+        }
     }
 
     /// The backup fields that are set and apply only on Kubernetes.
