@@ -11,4 +11,9 @@ package struct FieldGroup: Sendable {
         self.summary = summary
         self.isAlternative = isAlternative
     }
+
+    /// A reference to a Secret, which replaces the sibling field `file` on Kubernetes.
+    static func secret(_ path: String, replacing file: String) -> FieldGroup {
+        FieldGroup(path, isAlternative: true, "Kubernetes only. A Secret in place of \(file).")
+    }
 }

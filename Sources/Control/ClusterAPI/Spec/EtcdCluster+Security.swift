@@ -41,16 +41,8 @@ extension EtcdCluster {
             isAlternative: true,
             "Source of the password of the user root. If unset, a password is generated."
         ),
-        FieldGroup(
-            passwordSecretPath,
-            isAlternative: true,
-            "Kubernetes only. A Secret in place of file."
-        ),
-        FieldGroup(
-            userSecretPath,
-            isAlternative: true,
-            "Kubernetes only. A Secret in place of credentialsFile."
-        ),
+        FieldGroup.secret(passwordSecretPath, replacing: "file"),
+        FieldGroup.secret(userSecretPath, replacing: "credentialsFile"),
     ]
 
     private static func keysGroup(of role: Role) -> FieldGroup {

@@ -23,11 +23,7 @@ extension EtcdCluster {
                 isAlternative: true,
                 "The keys of the source's backups. Defaults to spec.backup.encryption."
             ),
-            FieldGroup(
-                standbyKeysPath,
-                isAlternative: true,
-                "Kubernetes only. A Secret in place of keyFile."
-            ),
+            FieldGroup.secret(standbyKeysPath, replacing: "keyFile"),
         ] + standbyStore.groups
 
     static let standbyFields: [SchemaField<EtcdCluster>] = {

@@ -4,11 +4,7 @@ extension EtcdCluster {
     private static let accountPath = "spec.backup.serviceAccountName"
 
     static let storeObjectGroups: [FieldGroup] = [
-        FieldGroup(
-            keysPath,
-            isAlternative: true,
-            "Kubernetes only. A Secret in place of keyFile."
-        )
+        FieldGroup.secret(keysPath, replacing: "keyFile")
     ]
 
     static let secretSummary = "Name of a Secret in the cluster's namespace."

@@ -28,9 +28,8 @@ struct StoreSchema: Sendable {
         }
         for service in Service.allCases {
             for name in ["ca", "credentials"] {
-                let summary = "Kubernetes only. A Secret in place of \(name)File."
                 let group = "\(path(of: service)).\(name)SecretRef"
-                groups.append(FieldGroup(group, isAlternative: true, summary))
+                groups.append(FieldGroup.secret(group, replacing: "\(name)File"))
             }
         }
         return groups

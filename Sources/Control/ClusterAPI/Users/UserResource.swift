@@ -72,11 +72,7 @@ extension UserResource {
                 isAlternative: true,
                 "Source of the password. If unset, a password is generated."
             ),
-            FieldGroup(
-                "spec.password.secretKeyRef",
-                isAlternative: true,
-                "Kubernetes only. A Secret in place of file."
-            ),
+            FieldGroup.secret("spec.password.secretKeyRef", replacing: "file"),
             FieldGroup(
                 "spec.restore",
                 isAlternative: true,
