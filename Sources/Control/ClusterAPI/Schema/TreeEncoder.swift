@@ -1,34 +1,36 @@
 extension FieldTree {
     /// Any encodable value as a tree, its fields in the order in which the type declares them.
     ///
-    /// It is for values of this package, whose encoding does not fail; one that does is a mistake
-    /// in the program.
+    /// Use it only for this package's types, whose encoding cannot fail.
     package init(encoding value: some Encodable) {
-        let box = TreeBox()
+        let encoder = TreeEncoder()
         do {
-            try value.encode(to: TreeEncoder(box: box, codingPath: []))
+            try value.encode(to: encoder)
         } catch {
             fatalError("\(type(of: value)) cannot be encoded: \(error)")
         }
-        self = box.tree
+        self = encoder.tree
     }
 }
 
-/// Where a value's encoding gathers; a class because containers outlive the calls that make them.
-private final class TreeBox {
+/// Collects the encoding of one value. It tracks no coding path, because it throws no errors.
+private final class TreeEncoder: Encoder {
     private enum Content {
         case value(FieldTree.Value)
-        case list([TreeBox])
-        case map([(key: String, box: TreeBox)])
+        case list([TreeEncoder])
+        case map([(key: String, node: TreeEncoder)])
     }
 
     private var content = Content.map([])
+
+    var codingPath: [any CodingKey] { [] }
+    var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     var tree: FieldTree {
         switch content {
         case .value(let value): FieldTree(value)
         case .list(let items): FieldTree(.list(items.map(\.tree)))
-        case .map(let fields): FieldTree(.map(fields.map { FieldTree.Field($0.key, $0.box.tree) }))
+        case .map(let fields): FieldTree(.map(fields.map { FieldTree.Field($0.key, $0.node.tree) }))
         }
     }
 
@@ -38,57 +40,40 @@ private final class TreeBox {
         content = .value(value)
     }
 
-    func beginList() {
-        if case .list = content { return }
-        content = .list([])
-    }
-
-    func append() -> TreeBox {
-        let item = TreeBox()
+    func append() -> TreeEncoder {
+        let item = TreeEncoder()
         if case .list(let items) = content { content = .list(items + [item]) }
         return item
     }
 
-    func field(_ key: String) -> TreeBox {
-        let box = TreeBox()
-        if case .map(let fields) = content { content = .map(fields + [(key, box)]) }
-        return box
+    func field(_ key: String) -> TreeEncoder {
+        let node = TreeEncoder()
+        if case .map(let fields) = content { content = .map(fields + [(key, node)]) }
+        return node
     }
-
-    func encode(_ value: some Encodable, at path: [any CodingKey]) throws {
-        try value.encode(to: TreeEncoder(box: self, codingPath: path))
-    }
-}
-
-private struct TreeEncoder: Encoder {
-    let box: TreeBox
-    let codingPath: [any CodingKey]
-    var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-        KeyedEncodingContainer(KeyedTreeContainer(box: box, codingPath: codingPath))
+        KeyedEncodingContainer(KeyedTreeContainer<Key>(node: self))
     }
 
     func unkeyedContainer() -> any UnkeyedEncodingContainer {
-        box.beginList()
-        return TreeListContainer(box: box, codingPath: codingPath)
+        if count == 0 { content = .list([]) }
+        return TreeListContainer(node: self)
     }
 
-    func singleValueContainer() -> any SingleValueEncodingContainer {
-        SingleTreeContainer(box: box, codingPath: codingPath)
-    }
+    func singleValueContainer() -> any SingleValueEncodingContainer { self }
 }
 
 private struct KeyedTreeContainer<Key: CodingKey>: KeyedEncodingContainerProtocol {
-    let box: TreeBox
-    let codingPath: [any CodingKey]
+    let node: TreeEncoder
+    var codingPath: [any CodingKey] { [] }
 
     func encodeNil(forKey key: Key) throws {
-        box.field(key.stringValue).set(.null)
+        node.field(key.stringValue).set(.null)
     }
 
     func encode(_ value: some Encodable, forKey key: Key) throws {
-        try box.field(key.stringValue).encode(value, at: codingPath + [key])
+        try value.encode(to: node.field(key.stringValue))
     }
 
     func nestedContainer<Nested: CodingKey>(
@@ -102,26 +87,21 @@ private struct KeyedTreeContainer<Key: CodingKey>: KeyedEncodingContainerProtoco
         superEncoder(forKey: key).unkeyedContainer()
     }
 
-    func superEncoder() -> any Encoder {
-        TreeEncoder(box: box.field("super"), codingPath: codingPath)
-    }
-
-    func superEncoder(forKey key: Key) -> any Encoder {
-        TreeEncoder(box: box.field(key.stringValue), codingPath: codingPath + [key])
-    }
+    func superEncoder() -> any Encoder { node.field("super") }
+    func superEncoder(forKey key: Key) -> any Encoder { node.field(key.stringValue) }
 }
 
 private struct TreeListContainer: UnkeyedEncodingContainer {
-    let box: TreeBox
-    let codingPath: [any CodingKey]
-    var count: Int { box.count }
+    let node: TreeEncoder
+    var codingPath: [any CodingKey] { [] }
+    var count: Int { node.count }
 
     func encodeNil() throws {
-        box.append().set(.null)
+        node.append().set(.null)
     }
 
     func encode(_ value: some Encodable) throws {
-        try box.append().encode(value, at: codingPath)
+        try value.encode(to: node.append())
     }
 
     func nestedContainer<Nested: CodingKey>(
@@ -134,20 +114,15 @@ private struct TreeListContainer: UnkeyedEncodingContainer {
         superEncoder().unkeyedContainer()
     }
 
-    func superEncoder() -> any Encoder {
-        TreeEncoder(box: box.append(), codingPath: codingPath)
-    }
+    func superEncoder() -> any Encoder { node.append() }
 }
 
-private struct SingleTreeContainer: SingleValueEncodingContainer {
-    let box: TreeBox
-    let codingPath: [any CodingKey]
-
-    func encodeNil() throws { box.set(.null) }
-    func encode(_ value: Bool) throws { box.set(.bool(value)) }
-    func encode(_ value: String) throws { box.set(.string(value)) }
-    func encode(_ value: Double) throws { box.set(.number("\(value)")) }
-    func encode(_ value: Float) throws { box.set(.number("\(value)")) }
+extension TreeEncoder: SingleValueEncodingContainer {
+    func encodeNil() throws { self.set(.null) }
+    func encode(_ value: Bool) throws { self.set(.bool(value)) }
+    func encode(_ value: String) throws { self.set(.string(value)) }
+    func encode(_ value: Double) throws { self.set(.number("\(value)")) }
+    func encode(_ value: Float) throws { self.set(.number("\(value)")) }
     func encode(_ value: Int) throws { encodeInteger(value) }
     func encode(_ value: Int8) throws { encodeInteger(value) }
     func encode(_ value: Int16) throws { encodeInteger(value) }
@@ -158,12 +133,9 @@ private struct SingleTreeContainer: SingleValueEncodingContainer {
     func encode(_ value: UInt16) throws { encodeInteger(value) }
     func encode(_ value: UInt32) throws { encodeInteger(value) }
     func encode(_ value: UInt64) throws { encodeInteger(value) }
-
-    func encode(_ value: some Encodable) throws {
-        try box.encode(value, at: codingPath)
-    }
+    func encode(_ value: some Encodable) throws { try value.encode(to: self) }
 
     private func encodeInteger(_ value: some FixedWidthInteger) {
-        box.set(Int64(exactly: value).map { .integer($0) } ?? .number("\(value)"))
+        self.set(Int64(exactly: value).map { .integer($0) } ?? .number("\(value)"))
     }
 }
