@@ -1,3 +1,5 @@
+import PlainText
+
 /// Other spellings of versions and URLs.
 extension TextRule {
     /// The spelling that is stored, so that a different spelling is not a change of the spec.
@@ -8,12 +10,12 @@ extension TextRule {
             let release = text.dropFirst(text.hasPrefix("v") ? 1 : 0)
             return String(release.prefix(while: { $0 != "-" && $0 != "+" }))
         case .endpoint:
-            var url = TextRule.trimmed(text).lowercased()
+            var url = trimmed(text).lowercased()
             while url.hasSuffix("/") { url.removeLast() }
             // etcdctl takes HOST:PORT.
             return url.contains("://") ? url : "http://\(url)"
         case .webAddress, .url:
-            let url = TextRule.trimmed(text)
+            let url = trimmed(text)
             let scheme = url.prefix(while: { $0 != ":" })
             return scheme.lowercased() + String(url.dropFirst(scheme.count))
         default: return text
@@ -30,11 +32,5 @@ extension TextRule {
         case .time where accepts("\(text)Z"): return "; add Z for UTC, or an offset such as +01:00"
         default: return ""
         }
-    }
-
-    private static func trimmed(_ text: String) -> Substring {
-        var rest = text.drop(while: { $0.isWhitespace })
-        while rest.last?.isWhitespace == true { rest.removeLast() }
-        return rest
     }
 }

@@ -120,7 +120,7 @@ package enum TextRule: Hashable, Sendable {
         let isName = host.utf8.allSatisfy { isLowerAlphanumeric($0) || "._-".utf8.contains($0) }
         let isHost = isName || NetworkAddress.isBracketedIPv6(host)
         return (1...253).contains(host.utf8.count) && isHost && (1...5).contains(port.utf8.count)
-            && port.utf8.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+            && port.utf8.allSatisfy(isDigit)
     }
 
     private static func isVersion(_ text: String) -> Bool {
@@ -132,10 +132,7 @@ package enum TextRule: Hashable, Sendable {
         guard suffix.isEmpty || (suffix.count > 1 && numbers.count == 3) else { return false }
         return (2...3).contains(numbers.count)
             && numbers.allSatisfy { number in
-                (1...4).contains(number.utf8.count)
-                    && number.utf8.allSatisfy {
-                        (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0)
-                    }
+                (1...4).contains(number.utf8.count) && number.utf8.allSatisfy(isDigit)
             }
     }
 

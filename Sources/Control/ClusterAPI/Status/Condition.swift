@@ -42,20 +42,4 @@ package struct Condition: Hashable, Sendable, Codable {
     package let message: String
     package let lastTransitionTime: Timestamp
     package let observedGeneration: Int64
-
-    package init(
-        type: Kind,
-        status: Status,
-        reason: String,
-        message: String,
-        lastTransitionTime: Timestamp,
-        observedGeneration: Int64
-    ) {
-        self.type = type
-        self.status = status
-        self.reason = reason
-        self.message = message
-        self.lastTransitionTime = lastTransitionTime
-        self.observedGeneration = observedGeneration
-    }
 }

@@ -1,3 +1,5 @@
+import PlainText
+
 /// A Kubernetes label selector, such as `tier=gold,env in (test,staging),!legacy`.
 package struct LabelSelector: Hashable, Sendable {
     private enum Test: Hashable, Sendable {
@@ -28,7 +30,7 @@ package struct LabelSelector: Hashable, Sendable {
         }
         var requirements: [Requirement] = []
         for term in terms where !text.allSatisfy(\.isWhitespace) {
-            guard let requirement = Self.requirement(Self.trimmed(term[...])) else {
+            guard let requirement = Self.requirement(trimmed(term)) else {
                 throw ValueError(
                     expected: "a label selector such as key=value, key!=value, key in (a,b), "
                         + "key notin (a,b), key or !key, or several separated by commas"
@@ -85,16 +87,12 @@ package struct LabelSelector: Hashable, Sendable {
         case "in", "notin":
             guard operand.hasPrefix("("), operand.hasSuffix(")") else { return nil }
             let list: Substring = operand.dropFirst().dropLast()
-            values = list.split(separator: ",", omittingEmptySubsequences: false).map(trimmed)
+            values = list.split(separator: ",", omittingEmptySubsequences: false).map {
+                trimmed($0)
+            }
         default: break
         }
         guard values.allSatisfy({ TextRule.labelValue.accepts($0) }) else { return nil }
         return name == "!=" || name == "notin" ? Test.noneOf(values) : Test.oneOf(values)
-    }
-
-    private static func trimmed(_ text: Substring) -> String {
-        var rest = text.drop { $0.isWhitespace }
-        while rest.last?.isWhitespace == true { rest.removeLast() }
-        return String(rest)
     }
 }
