@@ -1,4 +1,6 @@
+import AgentProtocol
 package import ClusterAPI
+import Controller
 import Planning
 
 /// The member and the Pod that an agent runs for.
@@ -17,6 +19,16 @@ package struct AgentIdentity: Sendable {
 
     var slot: ClusterRecord.Slot {
         ClusterRecord.Slot(member: member, domain: "\(cluster.name)-peers.\(cluster.namespace).svc")
+    }
+
+    /// Throws if a request is for another agent.
+    func check(_ recipient: AgentRequest.Recipient) throws(OperatorError) {
+        if recipient.member == member, recipient.podUID == podUID { return }
+        throw OperatorError(
+            .refused,
+            "a request for \(recipient.member) in Pod \(recipient.podUID) reached "
+                + "\(member) in Pod \(podUID)"
+        )
     }
 
     /// A member's arguments with the wildcard address as the host of its listen URLs. etcd listens

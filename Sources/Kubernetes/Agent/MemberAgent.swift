@@ -99,13 +99,7 @@ package final class MemberAgent: Sendable {
 
     /// Throws if a request is for another agent.
     func accept(_ recipient: AgentRequest.Recipient, isContact: Bool = true) throws(OperatorError) {
-        guard recipient.member == identity.member, recipient.podUID == identity.podUID else {
-            throw OperatorError(
-                .refused,
-                "a request for \(recipient.member) in Pod \(recipient.podUID) reached "
-                    + "\(identity.member) in Pod \(identity.podUID)"
-            )
-        }
+        try identity.check(recipient)
         let now = clocks.monotonicNow()
         if isContact { state.withLock { $0.lastContact = now } }
     }

@@ -127,13 +127,7 @@ package final class WorkAgent: Sendable {
 
     /// Throws if a request is for another agent or another cluster.
     private func accept(_ recipient: AgentRequest.Recipient, uid: String) throws(OperatorError) {
-        guard recipient.member == identity.member, recipient.podUID == identity.podUID else {
-            throw OperatorError(
-                .refused,
-                "a request for \(recipient.member) in Pod \(recipient.podUID) reached "
-                    + "\(identity.member) in Pod \(identity.podUID)"
-            )
-        }
+        try identity.check(recipient)
         if let owner = volume.record?.uid, owner != uid {
             throw OperatorError(
                 .foreign,

@@ -32,13 +32,16 @@ package enum AgentRequest {
         }
     }
 
-    package struct Execute: Sendable, Codable {
+    package typealias Execute = Command<Order>
+
+    /// An order for a member's or a work Pod's agent.
+    package struct Command<Body: Sendable & Codable>: Sendable, Codable {
         package let recipient: Recipient
         package let uid: String
         package let serial: Order.Serial
-        package let order: Order
+        package let order: Body
 
-        package init(_ order: Order, to recipient: Recipient, uid: String, serial: Order.Serial) {
+        package init(_ order: Body, to recipient: Recipient, uid: String, serial: Order.Serial) {
             self.recipient = recipient
             self.uid = uid
             self.serial = serial

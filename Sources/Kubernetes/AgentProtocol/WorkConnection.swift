@@ -119,22 +119,5 @@ extension AgentRequest {
         }
     }
 
-    package struct ExecuteWork: Sendable, Codable {
-        package let recipient: Recipient
-        package let uid: String
-        package let serial: Order.Serial
-        package let order: WorkOrder
-
-        package init(
-            _ order: WorkOrder,
-            to recipient: Recipient,
-            uid: String,
-            serial: Order.Serial
-        ) {
-            self.recipient = recipient
-            self.uid = uid
-            self.serial = serial
-            self.order = order
-        }
-    }
+    package typealias ExecuteWork = Command<WorkOrder>
 }
