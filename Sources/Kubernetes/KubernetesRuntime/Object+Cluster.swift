@@ -1,4 +1,5 @@
 import ClusterAPI
+import Controller
 import KubernetesAPI
 
 extension Object {
@@ -47,5 +48,27 @@ extension Object {
             MetadataKey.cluster: .string(cluster.name),
         ]
         return object
+    }
+}
+
+extension APIResource {
+    init<Kind: Resource>(of type: Kind.Type) {
+        self.init(group: Kind.group, version: Kind.version, plural: Kind.plural, kind: Kind.kind)
+    }
+}
+
+extension Resource {
+    /// Writes an EtcdBackup's or EtcdUser's status. Does nothing if the object has been deleted.
+    func publishStatus(to api: any APIServer) async throws(OperatorError) {
+        guard let status else { return }
+        var object = Object.named(metadata.name, in: metadata.namespace)
+        object["metadata", "uid"] = .string(metadata.uid)
+        object["status"] = Object(FieldTree(encoding: status))
+        do throws(APIError) {
+            try await api.apply(APIResource(of: Self.self), object, status: true)
+        } catch {
+            if error.isNotFound || error.isConflict { return }
+            throw OperatorError(.state, error.description)
+        }
     }
 }

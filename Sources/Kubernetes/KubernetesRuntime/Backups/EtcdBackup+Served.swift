@@ -4,12 +4,7 @@ package import KubernetesAPI
 import Logging
 
 extension APIResource {
-    static let etcdBackups = APIResource(
-        group: APIResource.etcdClusters.group,
-        version: APIResource.etcdClusters.version,
-        plural: EtcdBackup.plural,
-        kind: EtcdBackup.kind
-    )
+    static let etcdBackups = APIResource(of: EtcdBackup.self)
 }
 
 extension EtcdBackup {
@@ -26,20 +21,6 @@ extension EtcdBackup {
     package static func requests(for cluster: ClusterName, in objects: [Object]) -> [EtcdBackup] {
         let all: [EtcdBackup] = objects.map { EtcdBackup(served: $0) }
         return all.filter { $0.cluster == cluster }.sorted { $0.metadata.name < $1.metadata.name }
-    }
-
-    /// Does nothing if the object has been deleted.
-    func publishStatus(to api: any APIServer) async throws(OperatorError) {
-        guard let status else { return }
-        var object = Object.named(metadata.name, in: metadata.namespace)
-        object["metadata", "uid"] = .string(metadata.uid)
-        object["status"] = Object(FieldTree(encoding: status))
-        do throws(APIError) {
-            try await api.apply(.etcdBackups, object, status: true)
-        } catch {
-            if error.isNotFound || error.isConflict { return }
-            throw OperatorError(.state, error.description)
-        }
     }
 }
 

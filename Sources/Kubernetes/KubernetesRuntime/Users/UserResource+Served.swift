@@ -7,12 +7,7 @@ import StateFiles
 import SystemClock
 
 extension APIResource {
-    static let etcdUsers = APIResource(
-        group: APIResource.etcdClusters.group,
-        version: APIResource.etcdClusters.version,
-        plural: UserResource.plural,
-        kind: UserResource.kind
-    )
+    static let etcdUsers = APIResource(of: UserResource.self)
 }
 
 extension UserResource {
@@ -34,20 +29,6 @@ extension UserResource {
         metadata.uid = object.uid
         metadata.generation = object.generation
         status = try? JSON.decode(UserStatus.self, from: object["status"].json.utf8)
-    }
-
-    /// Does nothing if the object has been deleted.
-    func publishStatus(to api: any APIServer) async throws(OperatorError) {
-        guard let status else { return }
-        var object = Object.named(name, in: metadata.namespace)
-        object["metadata", "uid"] = .string(metadata.uid)
-        object["status"] = Object(FieldTree(encoding: status))
-        do throws(APIError) {
-            try await api.apply(.etcdUsers, object, status: true)
-        } catch {
-            if error.isNotFound || error.isConflict { return }
-            throw OperatorError(.state, error.description)
-        }
     }
 }
 
