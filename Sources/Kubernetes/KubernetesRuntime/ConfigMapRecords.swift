@@ -184,11 +184,7 @@ package final class ConfigMapRecords: Records {
     }
 
     private func read() async throws(OperatorError) -> Object? {
-        do throws(APIError) {
-            return try await api.get(.configMaps, namespace: name.namespace, name: objectName)
-        } catch {
-            throw OperatorError(.state, error.description)
-        }
+        try await api.read(.configMaps, objectName, in: name.namespace)
     }
 
     /// Creates the ConfigMap if `new` has no resource version.

@@ -30,16 +30,7 @@ final class JournalStore: Sendable {
 
     func load() async throws(OperatorError) -> Journal {
         if let cached = cache.withLock({ $0 }) { return cached }
-        let stored: Object?
-        do throws(APIError) {
-            stored = try await api.get(
-                .configMaps,
-                namespace: template.namespace,
-                name: template.name
-            )
-        } catch {
-            throw OperatorError(.state, error.description)
-        }
+        let stored = try await api.read(.configMaps, template.name, in: template.namespace)
         let label = MetadataKey.cluster
         if let stored, stored.labels[label] != template.labels[label] {
             throw OperatorError(

@@ -108,11 +108,7 @@ package struct AdoptionCheck: Sendable {
     private func read(_ resource: APIResource, _ name: String) async throws(OperatorError)
         -> Object?
     {
-        do throws(APIError) {
-            return try await api.get(resource, namespace: cluster.name.namespace, name: name)
-        } catch {
-            throw OperatorError(.state, error.description)
-        }
+        try await api.read(resource, name, in: cluster.name.namespace)
     }
 
     private func refusal(_ what: String, remedy: String) -> OperatorError {

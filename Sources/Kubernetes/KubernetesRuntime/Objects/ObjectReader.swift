@@ -72,8 +72,19 @@ struct ObjectReader: Sendable {
         _ name: String,
         namespace: String?
     ) async throws(OperatorError) -> Object? {
+        try await context.api.read(resource, name, in: namespace)
+    }
+}
+
+extension APIServer {
+    /// `get`, with its failure as an `OperatorError`.
+    func read(
+        _ resource: APIResource,
+        _ name: String,
+        in namespace: String?
+    ) async throws(OperatorError) -> Object? {
         do throws(APIError) {
-            return try await context.api.get(resource, namespace: namespace, name: name)
+            return try await self.get(resource, namespace: namespace, name: name)
         } catch {
             throw OperatorError(.state, error.description)
         }

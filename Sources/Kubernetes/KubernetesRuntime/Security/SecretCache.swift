@@ -148,16 +148,7 @@ final class SecretCache: Sendable {
     private func read(_ name: String, retryAfter: Duration) async throws(OperatorError) -> Object? {
         let cached = entries.withLock { $0[name] }
         if let cached, context.clocks.monotonicNow() < cached.expiresAt { return cached.object }
-        let object: Object?
-        do throws(APIError) {
-            object = try await context.api.get(
-                .secrets,
-                namespace: context.name.namespace,
-                name: name
-            )
-        } catch {
-            throw OperatorError(.state, error.description)
-        }
+        let object = try await context.api.read(.secrets, name, in: context.name.namespace)
         remember(object, as: name, for: object == nil ? retryAfter : Self.lifetime)
         return object
     }
