@@ -183,7 +183,7 @@ extension SchemaField {
         _ path: String,
         _ place: any Place<Duration>,
         in range: ClosedRange<Duration>,
-        step: Duration,
+        step: Duration = .seconds(1),
         orZero: Bool = false,
         _ summary: String
     ) -> Self {

@@ -82,7 +82,6 @@ extension EtcdCluster {
             "spec.backup.objectives.rpo",
             \.spec.backup.objectives.rpo,
             in: .seconds(10)...(.seconds(365 * 86_400)),
-            step: .seconds(1),
             orZero: true,
             "Recovery point objective. BackupHealthy is False while the latest backup is older "
                 + "than this. Regardless of this value, it is also False once a second scheduled "
@@ -93,7 +92,6 @@ extension EtcdCluster {
             "spec.backup.objectives.rto",
             \.spec.backup.objectives.rto,
             in: .seconds(1)...(.seconds(365 * 86_400)),
-            step: .seconds(1),
             orZero: true,
             "Recovery time objective. BackupHealthy is False if the last restore took longer than "
                 + "this, measured from its start until the cluster was available. 0 means no "
@@ -113,7 +111,6 @@ extension EtcdCluster {
             "spec.backup.continuous.flushInterval",
             \.spec.backup.continuous.flushInterval,
             in: .seconds(1)...(.seconds(3600)),
-            step: .seconds(1),
             "How often buffered changes are written to the backup store. Changes made since the "
                 + "last flush can be lost."
         ),

@@ -21,7 +21,6 @@ extension EtcdCluster {
                 "\(path).window",
                 \.spec.backup[retentionOfSecondary: isSecondary].window,
                 in: .seconds(3600)...(.seconds(3650 * 86_400)),
-                step: .seconds(1),
                 "How long to keep backups, in addition to those that the policy keeps. Policies "
                     + "other than Window ignore the default value; 30d without a policy selects "
                     + "Window."

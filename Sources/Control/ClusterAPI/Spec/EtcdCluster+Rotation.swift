@@ -12,7 +12,6 @@ extension EtcdCluster {
             "spec.tls.caGracePeriod",
             \.spec.tls.caGracePeriod,
             in: .seconds(1)...(.seconds(90 * 86_400)),
-            step: .seconds(1),
             "How long clients get to update their files in each of the first two stages of a CA "
                 + "rotation. Defaults to 7d."
         ),

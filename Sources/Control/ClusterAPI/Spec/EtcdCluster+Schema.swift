@@ -210,7 +210,6 @@ extension EtcdCluster {
             "spec.settings.autoCompaction.retention",
             \.spec.settings.autoCompaction.retention,
             in: .seconds(1)...(.seconds(365 * 86_400)),
-            step: .seconds(1),
             "How long history is kept in mode Periodic."
         ),
         .integer(
@@ -264,7 +263,6 @@ extension EtcdCluster {
             "spec.healing.unhealthyAfter",
             \.spec.healing.unhealthyAfter,
             in: .seconds(1)...(.seconds(3600)),
-            step: .seconds(1),
             "How long a member must fail health checks before it is considered unhealthy. It is "
                 + "then restarted once, provided that a majority is healthy without it."
         ),
@@ -272,7 +270,6 @@ extension EtcdCluster {
             "spec.healing.replaceAfter",
             \.spec.healing.replaceAfter,
             in: .seconds(1)...(.seconds(86_400)),
-            step: .seconds(1),
             "How long a member must be unavailable before it is replaced. A member whose data is "
                 + "lost or corrupt is replaced immediately."
         ),
@@ -280,7 +277,6 @@ extension EtcdCluster {
             "spec.healing.learnerTimeout",
             \.spec.healing.learnerTimeout,
             in: .seconds(10)...(.seconds(86_400)),
-            step: .seconds(1),
             "How long a new member may make no progress before it is removed and another one is "
                 + "added instead."
         ),
@@ -295,7 +291,6 @@ extension EtcdCluster {
             "spec.healing.quorumLoss.after",
             \.spec.healing.quorumLoss.after,
             in: .seconds(1)...(.seconds(86_400)),
-            step: .seconds(1),
             "How long the majority must have been lost before recovery begins."
         ),
         .choice(
@@ -309,7 +304,6 @@ extension EtcdCluster {
             "spec.healing.dataLoss.after",
             \.spec.healing.dataLoss.after,
             in: .seconds(1)...(.seconds(86_400)),
-            step: .seconds(1),
             "How long all data must have been lost before the restore begins."
         ),
         .schedule(
@@ -337,7 +331,6 @@ extension EtcdCluster {
             "spec.maintenance.hashCheck",
             \.spec.maintenance.hashCheck,
             in: .seconds(10)...(.seconds(86_400)),
-            step: .seconds(1),
             orZero: true,
             "Interval between consistency checks, which compare the members' data hashes at a "
                 + "common revision. 0 disables them, as well as the checks after a restart and "

@@ -64,7 +64,6 @@ extension EtcdCluster {
             "spec.tls.rotateBefore",
             \.spec.tls.rotateBefore,
             in: .seconds(3600)...(.seconds(180 * 86_400)),
-            step: .seconds(1),
             "How long before its expiry a certificate is replaced in mode Auto. Defaults to 30d."
         ),
         .hosts(
