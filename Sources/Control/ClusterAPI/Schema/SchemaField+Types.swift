@@ -151,6 +151,20 @@ extension SchemaField {
         }
     }
 
+    /// One of an enumeration's words that may be absent.
+    static func choice<Value: RawRepresentable<String> & CaseIterable & Sendable>(
+        _ path: String,
+        optional place: any Place<Value?>,
+        _ summary: String
+    ) -> Self {
+        let words = Value.allCases.map(\.rawValue)
+        return Self(path, .choice(words), place, summary: summary) {
+            $0.map { .string($0.rawValue) }
+        } decode: { value throws(ValueError) in
+            Value(rawValue: try checkedChoice(value, words))
+        }
+    }
+
     static func quantity(
         _ path: String,
         _ place: any Place<Quantity>,

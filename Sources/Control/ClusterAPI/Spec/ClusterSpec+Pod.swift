@@ -34,11 +34,6 @@ extension ClusterSpec {
         package var schedulerName: String?
         package var runtimeClassName: String?
 
-        fileprivate var antiAffinityName: String? {
-            get { antiAffinity?.rawValue }
-            set { antiAffinity = newValue.flatMap { AntiAffinity(rawValue: $0) } }
-        }
-
         package init() {}
 
         package var isDefault: Bool { self == Pod() }
@@ -143,8 +138,7 @@ extension EtcdCluster {
         ),
         .choice(
             "spec.pod.antiAffinity",
-            optional: \.spec.pod.antiAffinityName,
-            ClusterSpec.Pod.AntiAffinity.allCases.map(\.rawValue),
+            optional: \.spec.pod.antiAffinity,
             "Required puts each member on a different node. Preferred lets members share a node, "
                 + "whose failure can then cost the quorum. Both prefer different zones. Defaults "
                 + "to Required, or to Preferred with ephemeral storage."

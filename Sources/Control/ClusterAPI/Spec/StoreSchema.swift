@@ -93,8 +93,7 @@ struct StoreSchema: Sendable {
             ),
             .choice(
                 "\(path).s3.addressing",
-                optional: \.spec[store: slot].s3[or: .init()].addressing.word,
-                ClusterSpec.Backup.S3.Addressing.allCases.map(\.rawValue),
+                optional: \.spec[store: slot].s3[or: .init()].addressing,
                 "S3 addressing style. Path (the default) puts the bucket name in the URL path. "
                     + "VirtualHost puts it in the host name."
             ),
@@ -115,8 +114,7 @@ struct StoreSchema: Sendable {
             ),
             .choice(
                 "\(path).s3.serverSideEncryption",
-                optional: \.spec[store: slot].s3[or: .init()].serverSideEncryption.word,
-                ClusterSpec.Backup.S3.ServerSideEncryption.allCases.map(\.rawValue),
+                optional: \.spec[store: slot].s3[or: .init()].serverSideEncryption,
                 "Server-side encryption to request for every upload. Defaults to the bucket's "
                     + "setting."
             ),
@@ -256,19 +254,5 @@ extension ClusterSpec {
     fileprivate subscript(slot: StoreSlot, service: Backup.Service) -> Backup.Access {
         get { self[store: slot][service: service] ?? Backup.Access() }
         set { self[store: slot][service: service] = newValue }
-    }
-}
-
-extension ClusterSpec.Backup.S3.Addressing? {
-    fileprivate var word: String? {
-        get { self?.rawValue }
-        set { self = newValue.flatMap(ClusterSpec.Backup.S3.Addressing.init(rawValue:)) }
-    }
-}
-
-extension ClusterSpec.Backup.S3.ServerSideEncryption? {
-    fileprivate var word: String? {
-        get { self?.rawValue }
-        set { self = newValue.flatMap(ClusterSpec.Backup.S3.ServerSideEncryption.init(rawValue:)) }
     }
 }
