@@ -263,7 +263,9 @@ let simulation: [Target] = [
     .target(
         name: "OperatorSimulator",
         dependencies: [
-            "Backup", "BackupJobs", "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "EtcdProto", "Machine", "MachineOperator", "Planning", "Raft", "SeededRandom", "SimulationKit", "StateFiles", "Storage", "StorageDoubles", protobuf, logging,
+            "Backup", "BackupJobs", "ClusterAPI", "Controller", "Credentials", "Cryptography",
+            "DiskIO", "EtcdProto", "Machine", "MachineOperator", "Planning", "Raft", "SeededRandom",
+            "SimulationKit", "StateFiles", "Storage", "StorageDoubles", protobuf, logging,
         ]
     ),
     .target(name: "SimulationKit", dependencies: ["SeededRandom", "Raft"]),

@@ -76,6 +76,19 @@ final class FakeContainer: ProcessHost, RecoveryTools {
         }
     }
 
+    func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { DatabaseTraits() }
+
+    func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool { true }
+
+    func stage(
+        _ directory: String,
+        snapshot: String?,
+        segment: String?,
+        log: String
+    ) async throws(OperatorError) -> Int64 {
+        throw OperatorError(.refused, "this container supports no standby", at: directory)
+    }
+
     func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
         salvageBegan.open()
         await salvageMayEnd.wait()

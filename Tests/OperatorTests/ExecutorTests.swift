@@ -80,7 +80,8 @@ import Testing
     static let usingData: [Step] = [
         .start(member: "orders-0", as: .existing), .resetFailedStart(member: "orders-0"), .discard,
         .trash(member: "orders-0"), .putAside(member: "orders-1", from: "orders-0"),
-        .putBack(member: "orders-1", from: "orders-0"), .rebuild(.chooseSurvivor(member: "orders-0")),
+        .putBack(member: "orders-1", from: "orders-0"),
+        .rebuild(.chooseSurvivor(member: "orders-0")),
         .rebuild(.salvage), .rebuild(.retireOld),
     ]
 
@@ -202,7 +203,9 @@ import Testing
         let planned = record
         var wanted = ClusterSpec.Restore()
         wanted.id = "back"
-        let restore = Step.rebuild(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 0))))
+        let restore = Step.rebuild(
+            .beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 0)))
+        )
         await #expect(throws: OperatorError.self) {
             try await run(restore, &record, at: "/state")
         }

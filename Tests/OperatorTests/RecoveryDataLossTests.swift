@@ -111,7 +111,9 @@ import Testing
         let failed = try #require(try fixture.directory.record()?.recovery)
         #expect(failed.source?.survivor == "orders-1" && failed.failedSalvages == 2)
         #expect(failed.lastFailure?.message == "killed")
-        try await fixture.run(.rebuild(.abandonSurvivor(damage: "cannot snapshot its data: killed")))
+        try await fixture.run(
+            .rebuild(.abandonSurvivor(damage: "cannot snapshot its data: killed"))
+        )
         let record = try #require(fixture.record)
         let recovery = try #require(record.recovery)
         #expect(recovery.phase == .stopping && recovery.source == nil)

@@ -118,6 +118,12 @@ import Testing
 
         @discardableResult
         func run(_ step: Step) async throws -> Executor.Outcome {
+            let cluster = EtcdCluster(metadata: Metadata(name: "orders"))
+            let seen = await observe()
+            return try await executor.run(step, &record, cluster, source: "a.yaml", seen)
+        }
+
+        func observe() async -> Observation {
             let now = Instant(monotonic: .seconds(100), wall: Timestamp(seconds: 0))
             var seen = Observation(name: Sample.name, spec: ClusterSpec(), now: now)
             seen.record = .read(known)
@@ -127,8 +133,8 @@ import Testing
                 if state == .intact { observed.walEnd = WALEnd(term: 3, index: 4, commit: 4) }
                 return observed
             }
-            let cluster = EtcdCluster(metadata: Metadata(name: "orders"))
-            return try await executor.run(step, &record, cluster, source: "a.yaml", seen)
+            await executor.observeRebuild(&seen)
+            return seen
         }
 
         func fails(_ step: Step) async -> String {
@@ -177,7 +183,9 @@ import Testing
             peerURL: ""
         )
         try desk.directory.save(ClusterStatus(members: [lost]))
-        for step in [chooseNewest, .rebuild(.salvage), .rebuild(.buildSeed)] { try await desk.run(step) }
+        for step in [chooseNewest, .rebuild(.salvage), .rebuild(.buildSeed)] {
+            try await desk.run(step)
+        }
         let loss = try #require(try desk.directory.record()?.lastDataLoss)
         #expect(loss.incarnation == 2 && loss.source == "member orders-1")
         #expect(loss.highestRevision == 90 && loss.recoveredRevision == 5)
@@ -277,7 +285,9 @@ import Testing
         let desk = try Desk()
         desk.record?.recovery?.restore = restoreA
         desk.record?.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 4)
-        for step in [Step.rebuild(.deferSalvage), .rebuild(.buildSeed), .rebuild(.retireOld)] { try await desk.run(step) }
+        for step in [Step.rebuild(.deferSalvage), .rebuild(.buildSeed), .rebuild(.retireOld)] {
+            try await desk.run(step)
+        }
         let outcome = try await desk.run(.rebuild(.saveReplacedData(restore: "a")))
         let source = "the data of orders-1 in the trash"
         #expect(outcome == .changed(from: source, to: "a snapshot at revision 5"))
@@ -294,7 +304,9 @@ import Testing
         let desk = try Desk()
         var recovery = try #require(desk.recovery)
         desk.record?.recovery = nil
-        for step in [Step.rebuild(.reserveSeed), .rebuild(.prepareSeed(restoreA, like: "orders-0"))] {
+        for step in [
+            Step.rebuild(.reserveSeed), .rebuild(.prepareSeed(restoreA, like: "orders-0")),
+        ] {
             try await desk.run(step)
         }
         let revision: Int64 = change == "revision" ? 200_000_000 : 5
@@ -303,7 +315,13 @@ import Testing
         desk.record?.recovery = recovery
         if change == "authentication" { desk.record?.accepted.spec.auth.enabled = false }
         if change == "data" { try desk.disk.removeAll(desk.directory.member("orders-3").data) }
-        for step in [chooseNewest, .rebuild(.buildSeed)] { try await desk.run(step) }
+        try await desk.run(chooseNewest)
+        var seen = await desk.observe()
+        seen.spec.restore = ClusterSpec.Restore()
+        seen.spec.restore?.id = restoreA.id
+        let steps = plan(seen).steps
+        #expect(steps == [.rebuild(change == "nothing" ? .usePreparedSeed : .buildSeed)])
+        for step in steps { try await desk.run(step) }
 
         let builds = desk.tools.restored.withLock { $0 }
         let last = try #require(builds.last)
@@ -315,7 +333,10 @@ import Testing
     @Test func `a withdrawn restore leaves no seed behind`() async throws {
         let desk = try Desk()
         desk.record?.recovery = nil
-        for step in [Step.rebuild(.reserveSeed), .rebuild(.prepareSeed(restoreA, like: "orders-0")), .rebuild(.releaseSeed)] {
+        for step in [
+            Step.rebuild(.reserveSeed), .rebuild(.prepareSeed(restoreA, like: "orders-0")),
+            .rebuild(.releaseSeed),
+        ] {
             try await desk.run(step)
         }
         #expect(desk.known.reservedSeed == nil)
@@ -376,7 +397,9 @@ import Testing
         try desk.disk.createDirectory("/ssd")
         try desk.disk.rename(path, to: disk)
         try desk.disk.link(path, to: disk)
-        for step in [chooseNewest, .rebuild(.salvage), .rebuild(.buildSeed)] { try await desk.run(step) }
+        for step in [chooseNewest, .rebuild(.salvage), .rebuild(.buildSeed)] {
+            try await desk.run(step)
+        }
         try desk.disk.createDirectory(disk + "/data/retired")
         try await desk.run(.rebuild(.retireOld))
         #expect(desk.recovery == nil)
@@ -392,7 +415,9 @@ import Testing
         try await desk.run(.rebuild(.salvage))
         var wanted = ClusterSpec.Restore()
         wanted.id = "data-loss-1"
-        try await desk.run(.rebuild(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1)))))
+        try await desk.run(
+            .rebuild(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1))))
+        )
         // A tool may fail for want of memory, and have it again a moment later.
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
         _ = await desk.fails(.rebuild(.buildSeed))
@@ -428,7 +453,9 @@ import Testing
         let desk = try Desk()
         var wanted = ClusterSpec.Restore()
         wanted.id = "data-loss-1"
-        try await desk.run(.rebuild(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1)))))
+        try await desk.run(
+            .rebuild(.beginRestore(PreparedRestore(wanted, tried: Timestamp(seconds: 1))))
+        )
         #expect(desk.recovery != nil && desk.known.restores?.last?.begun == desk.recovery?.at)
     }
 

@@ -321,7 +321,7 @@ import Testing
     ) async throws -> String {
         let desk = try Desk { record in
             record.uid = "u0"
-            record.phase = id == RestoreOrigin.earlierClusterID ? .planned : .bootstrapped
+            record.activity = id == RestoreOrigin.earlierClusterID ? .planned : .serving
             change(&record)
         }
         desk.traits = traits

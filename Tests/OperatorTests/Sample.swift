@@ -20,7 +20,8 @@ enum Sample {
             },
             source: "/specs/orders.yaml"
         )
-        record.phase = phase
+        record.activity =
+            phase == .planned ? .planned : phase == .started ? .bootstrapping : .serving
         return record
     }
 

@@ -119,7 +119,11 @@ import Testing
         let short = alone.with(0) { $0.silentSince = alone.now.monotonic - .seconds(59) }
         #expect(plan(short).steps.isEmpty)
         // And one that hangs before the cluster has served once.
-        #expect(plan(alone.with { $0.activity = .bootstrapping }).steps == [.restart(member: "orders-0")])
+        #expect(
+            plan(alone.with { $0.activity = .bootstrapping }).steps == [
+                .restart(member: "orders-0")
+            ]
+        )
         // It may need long to read its data, so each next time it gets longer.
         for (restarts, seconds) in [(1, 300), (2, 600), (3, 1200)] {
             for (early, steps) in [(1, []), (0, [Step.restart(member: "orders-0")])] {

@@ -11,7 +11,8 @@ enum Orders {
 
     static func record(_ phase: ClusterRecord.Phase, launched: Bool = true) -> ClusterRecord {
         var record = planned
-        record.phase = phase
+        record.activity =
+            phase == .planned ? .planned : phase == .started ? .bootstrapping : .serving
         for index in record.members.indices { record.members[index].launched = launched }
         return record
     }

@@ -133,7 +133,8 @@ import Testing
             hold(!kept.isEmpty && kept.count * 2 <= voters.count)
             hold(!VoterSet(seen).hasQuorum)
             hold(seen.members.allSatisfy { $0.isRunning || !$0.directory.isUnreadable })
-        case .rebuild(.chooseSurvivor), .rebuild(.salvage), .rebuild(.abandonSurvivor), .rebuild(.buildSeed), .rebuild(.cancelRecovery):
+        case .rebuild(.chooseSurvivor), .rebuild(.salvage), .rebuild(.abandonSurvivor),
+            .rebuild(.buildSeed), .rebuild(.cancelRecovery):
             hold(record.recovery?.phase != .retiring)
             let isHopeless = ClusterView(record, seen).presumedVoters.allSatisfy { voter in
                 seen.member(voter.name)?.hasLostData == true
@@ -146,7 +147,9 @@ import Testing
                 ClusterView(record, seen).hasLostQuorum != isOver
                     || isOver && (isHopeless || isUnwanted || isUsed)
             )
-            if case .rebuild(.chooseSurvivor) = step { hold(seen.members.allSatisfy { $0.process == .none }) }
+            if case .rebuild(.chooseSurvivor) = step {
+                hold(seen.members.allSatisfy { $0.process == .none })
+            }
         case .rebuild(.retireOld):
             hold(record.recovery?.phase == .retiring)
         case .restart(let name) where seen.memberList == nil && !hasBegun(name, seen):

@@ -57,7 +57,10 @@ import Testing
         #expect(plan(stopped).steps == [.start(member: "orders-0", as: .existing)])
         let back = waiting(for: .seconds(600)).with(1) { $0.directory = .intact }
         #expect(plan(back).steps == [.start(member: "orders-1", as: .existing)])
-        #expect(plan(two.lost(1, .damaged("crc mismatch"))).steps.contains(.rebuild(.beginRecovery)) == false)
+        #expect(
+            plan(two.lost(1, .damaged("crc mismatch"))).steps.contains(.rebuild(.beginRecovery))
+                == false
+        )
     }
 
     /// `simulate --world operators --seed 8649`

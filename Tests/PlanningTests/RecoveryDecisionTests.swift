@@ -107,7 +107,8 @@ import Testing
     }
 
     @Test(arguments: [
-        (4, true, 0, Step.rebuild(.buildSeed)), (5, true, 0, .rebuild(.dropRestore)), (9, false, 1799, .rebuild(.buildSeed)),
+        (4, true, 0, Step.rebuild(.buildSeed)), (5, true, 0, .rebuild(.dropRestore)),
+        (9, false, 1799, .rebuild(.buildSeed)),
         (5, false, 1800, .rebuild(.dropRestore)),
     ])
     func `a newer backup that cannot be restored gives way to the survivor`(

@@ -189,7 +189,9 @@ import Testing
         // Another id takes it back, until the new cluster has taken the place of the old.
         edited.spec.restore?.id = "other"
         let steps = plan(edited).steps
-        #expect(steps == (phase == .retiring ? [.rebuild(.retireOld)] : [.rebuild(.cancelRecovery)]))
+        #expect(
+            steps == (phase == .retiring ? [.rebuild(.retireOld)] : [.rebuild(.cancelRecovery)])
+        )
     }
 
     @Test func `rule 7: nothing is saved, and nobody seeded, before all are proven stopped`() {

@@ -73,7 +73,9 @@ import Testing
         #expect(!plan(seen).steps.contains(.rebuild(.beginRecovery)))
         seen.unmanagedSince = ["f9": seen.now.monotonic - .seconds(300)]
         #expect(seen.observedUnmanagedVoters(seen.known) == [absent])
-        #expect(plan(seen.with { $0.unmanagedVoters = [absent] }).steps == [.rebuild(.beginRecovery)])
+        #expect(
+            plan(seen.with { $0.unmanagedVoters = [absent] }).steps == [.rebuild(.beginRecovery)]
+        )
         // Of three one more has to fail before that.
         let three = cluster(of: 3, and: absent)
         #expect(!ClusterView(three.known, three.ended(0)).hasLostQuorum)

@@ -6,6 +6,7 @@ package import Machine
 package import Planning
 import StateFiles
 import Storage
+import SystemClock
 
 /// What is kept of a cluster's backups on this machine, `backup/` in its directory:
 ///
@@ -211,7 +212,9 @@ extension BackupMemory {
                 problems[BackupMemory.log] = gap.description + (cause ?? "")
                 return
             }
-            if host.clocks.wallNow().since(backup.time) < .seconds(86_400) { closedGap = gap.description }
+            if host.clocks.wallNow().since(backup.time) < .seconds(86_400) {
+                closedGap = gap.description
+            }
         }
         let parts = contents.deltas.filter { $0.lineage == lineage }
         if let first = parts.sorted(by: { $0.last < $1.last }).firstAfterHole {

@@ -1,6 +1,6 @@
-import Controller
 import Backup
 import ClusterAPI
+import Controller
 import Planning
 
 extension BackupSeries {

@@ -61,8 +61,6 @@ struct BackupSource: Sendable {
         )
     }
 
-    
-
     /// Asks the member whether the copy holds what it does, and another whether that has the same.
     /// Returns who the other was; nil where nobody could tell, because it is alone or the history
     /// is gone already.

@@ -1,5 +1,5 @@
-import Controller
 import ClusterAPI
+import Controller
 import Synchronization
 
 /// Keeps what is told of a long work to a few times a second.

@@ -1,6 +1,5 @@
 import Backup
 import Controller
-
 import Glibc
 import Planning
 import Synchronization

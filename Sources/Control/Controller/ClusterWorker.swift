@@ -220,7 +220,7 @@ package actor ClusterWorker {
             seen.replacement = last?.request == request ? last : ReplacementStatus(request: request)
         }
         seen.runningStep = backgroundStep?.step
-        
+
         // First, because the probes need the operator's certificate.
         if case .read(let known) = record {
             seen.certificates = await executor.certificates?.reconcile(known, at: now.wall)

@@ -7,7 +7,7 @@ package import Planning
 import StateFiles
 import Synchronization
 
-extension DirectoryVolumes: ReplacedData {
+extension DirectoryVolumes {
     /// Apart from a recovery's work directory, because another restore may begin meanwhile.
     private var savingDirectory: String { directory.path + "/saving" }
 

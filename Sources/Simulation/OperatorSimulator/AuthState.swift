@@ -1,3 +1,4 @@
+import ClusterAPI
 import Controller
 import Planning
 

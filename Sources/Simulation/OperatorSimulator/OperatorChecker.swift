@@ -153,7 +153,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             ordinals = (next, ordinals.forgotten + ordinals.next - next)
         }
         if plan.steps.contains(.rebuild(.beginRecovery)) { checkConsent() }
-        if plan.steps.contains(.rebuild(.buildSeed)) { switchesToPreparedSeed() }
+        if plan.steps.contains(.rebuild(.usePreparedSeed)) { switchesToPreparedSeed() }
         let defragments = plan.steps.contains { if case .defragment = $0 { true } else { false } }
         if defragments { saidBefore = world.run?.said ?? [] }
         guard plan.steps.contains(.setDesiredState(.deleted)) else { return }

@@ -25,7 +25,8 @@ extension OperatorMistake {
             case .stopping:
                 let survivor = seen.members.first { $0.walEnd != nil }?.name
                 return act([
-                    running.isEmpty ? .rebuild(.chooseSurvivor(member: survivor)) : .stop(members: running)
+                    running.isEmpty
+                        ? .rebuild(.chooseSurvivor(member: survivor)) : .stop(members: running)
                 ])
             case .salvaging: return act([.rebuild(.salvage)])
             case .building: return act([.rebuild(.buildSeed)])

@@ -414,7 +414,10 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     private func lookAtSpecs(_ run: OperatorRun) {
         let age = Duration.microseconds(stage.now - specChangedAt)
         var readings = userSpecs.mapValues { file in
-            SpecCatalog.Reading.content(file.content, age: .microseconds(stage.now - file.changedAt))
+            SpecCatalog.Reading.content(
+                file.content,
+                age: .microseconds(stage.now - file.changedAt)
+            )
         }
         readings[Self.specFile] = spec.map { .content($0, age: age) }
         run.catalog.look(

@@ -1,3 +1,4 @@
+import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
@@ -18,7 +19,8 @@ struct SimulatedBackups: BackupWork {
         let process = world.startHelper()
         defer { world.endHelper(process) }
         await world.sleep(world.delayOfAnswer())
-        let failure = await JobHost.$current.withValue(world.host(of: process)) { () -> OperatorError? in
+        let failure = await JobHost.$current.withValue(world.host(of: process)) {
+            () -> OperatorError? in
             do throws(OperatorError) {
                 try await run(job, on: SimulatedDisk(world, process))
                 return nil

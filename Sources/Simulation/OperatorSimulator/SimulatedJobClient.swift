@@ -2,6 +2,7 @@ import BackupJobs
 import Controller
 import EtcdProto
 import FoundationEssentials
+import Raft
 import SimulationKit
 
 extension SimulatedMembers: JobMembers {
@@ -49,7 +50,9 @@ private struct SimulatedJobClient: JobClient {
                 story.apply(command)
                 guard story.revision >= revision else { continue }
                 if case .begin = command { response.compactRevision = story.revision }
-                if let event = EtcdProto.Event(command, at: story.revision) { response.events.append(event) }
+                if let event = EtcdProto.Event(command, at: story.revision) {
+                    response.events.append(event)
+                }
             }
             if !response.events.isEmpty || response.compactRevision != 0 {
                 guard await receive([response]) else { return }

@@ -33,7 +33,9 @@ package struct SimulatedSnapshot {
             fatalError("a verified delta log segment cannot be decoded")
         }
         let reached = story.revision
-        let changes = delta.events.filter { $0.kv.modRevision > reached && $0.kv.modRevision <= limit }
+        let changes = delta.events.filter {
+            $0.kv.modRevision > reached && $0.kv.modRevision <= limit
+        }
         let added = changes.map { event -> Command in
             let key = String(decoding: event.kv.key, as: UTF8.self)
             let value = String(decoding: event.kv.value, as: UTF8.self)

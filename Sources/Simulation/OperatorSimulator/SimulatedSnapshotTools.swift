@@ -69,7 +69,8 @@ struct SimulatedSnapshotTools: SnapshotTools {
         SimulatedSnapshot(reading: try disk.read(path))
     }
 
-    private func run<Result>(_ tool: () throws(DiskError) -> Result) throws(OperatorError) -> Result {
+    private func run<Result>(_ tool: () throws(DiskError) -> Result) throws(OperatorError) -> Result
+    {
         do throws(DiskError) {
             return try tool()
         } catch {

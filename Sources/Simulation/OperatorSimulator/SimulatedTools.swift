@@ -14,7 +14,12 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
     private let willRestore: @Sendable (UInt64, [Command]) -> Void
 
     /// Takes the new cluster's ID and its snapshot, and returns its users.
-    var restoredUsers: @Sendable (UInt64, SimulatedSnapshot, FirstMember) throws(OperatorError) -> AuthState? = { _, _, _ in nil }
+    var restoredUsers:
+        @Sendable (UInt64, SimulatedSnapshot, FirstMember) throws(OperatorError) -> AuthState? = {
+            _,
+            _,
+            _ in nil
+        }
 
     /// - Parameter willRestore: Takes the new cluster's ID and the puts of its snapshot.
     package init(
@@ -90,7 +95,9 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         return DatabaseTraits(isAuthEnabled: try read(path).story.auth.isEnabled)
     }
 
-    package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool { true }
+    package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
+        true
+    }
 
     package func stage(
         _ directory: String,
@@ -102,7 +109,9 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         do throws(DiskError) {
             if let segment { data = data.applying(try disk.read(segment)) }
             if snapshot != nil { try disk.createDirectory(directory) }
-            if snapshot ?? segment != nil { try disk.replace(directory + "/data", with: data.bytes) }
+            if snapshot ?? segment != nil {
+                try disk.replace(directory + "/data", with: data.bytes)
+            }
         } catch {
             throw OperatorError(.process, "cannot stage the data: \(error)")
         }

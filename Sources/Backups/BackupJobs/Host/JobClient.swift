@@ -3,6 +3,7 @@ package import Controller
 package import EtcdAdmin
 import EtcdClient
 package import EtcdProto
+import NIOCore
 
 /// A cluster's members, as backup jobs reach them.
 package protocol JobMembers: Members {

@@ -19,7 +19,11 @@ package struct JobHost: Sendable {
     package var disk: any Disk = FileDisk()
     /// Returns early if the task is canceled, or the bell rings.
     package var sleep: @Sendable (Duration, Bell?) async -> Void = { duration, bell in
-        if let bell { await bell.wait(atMost: duration) } else { try? await Task.sleep(for: duration) }
+        if let bell {
+            await bell.wait(atMost: duration)
+        } else {
+            try? await Task.sleep(for: duration)
+        }
     }
     /// Blocks the thread.
     package var block: @Sendable (Duration) -> Void = pauseThread

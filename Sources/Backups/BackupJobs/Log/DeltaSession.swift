@@ -130,7 +130,9 @@ struct DeltaSession: Sendable {
                     guard await ask(about: lease) else { break }
                 }
                 let size = await collector.byteCount
-                if size >= spec.flushSize.bytes || host.clocks.monotonicNow() - last >= spec.flushInterval {
+                if size >= spec.flushSize.bytes
+                    || host.clocks.monotonicNow() - last >= spec.flushInterval
+                {
                     last = host.clocks.monotonicNow()
                     var deltas: [Delta] = []
                     while let delta = await collector.cut() { deltas.append(delta) }

@@ -50,7 +50,9 @@ struct CatchUp {
         var failures: [StoreError] = []
         for item in backlog.items {
             let isHopeless = failures.count >= Self.maxFailures
-            if isHopeless || failures.last?.kind == .unavailable || host.clocks.monotonicNow() >= deadline {
+            if isHopeless || failures.last?.kind == .unavailable
+                || host.clocks.monotonicNow() >= deadline
+            {
                 left.append(item)
                 continue
             }

@@ -2,7 +2,6 @@ import Backup
 import ClusterAPI
 import Controller
 import DiskIO
-
 import Planning
 import StateFiles
 import Synchronization
@@ -15,7 +14,7 @@ final class PairUploader: Sendable {
         @Sendable ([LogObservation.Upload], _ stored: DeltaObject?) throws(OperatorError) -> Void
 
     private final class Lane: Sendable {
-        
+
         let series = Mutex<BackupSeries?>(nil)
     }
 
@@ -148,7 +147,10 @@ final class PairUploader: Sendable {
                 return try directory.contains(stored)
             }
             if isSpooled { change(&state.ledger) }
-            for segment in state.ledger.release(at: host.clocks.monotonicNow(), host.clocks.wallNow()) {
+            for segment in state.ledger.release(
+                at: host.clocks.monotonicNow(),
+                host.clocks.wallNow()
+            ) {
                 try onDisk { () throws(DiskError) in try directory.remove(segment) }
             }
             try observer(state.ledger.uploads, stored)

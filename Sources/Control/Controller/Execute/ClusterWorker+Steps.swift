@@ -144,7 +144,7 @@ extension ClusterWorker {
         // The new configuration gets its own time before the member is replaced.
         case .reconfigure(let member, _): observer[member].resetTimers(at: clocks.monotonicNow())
         case .rebuild(.retireOld), .rebuild(.promoteStandby):
- unstartedSeed = knownRecord?.members.first?.name
+            unstartedSeed = knownRecord?.members.first?.name
         default: break
         }
         if step.isMutation { await reporter.journal(step, reason, change, result: "done") }

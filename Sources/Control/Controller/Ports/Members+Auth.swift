@@ -37,7 +37,6 @@ struct Logins {
 }
 
 extension Members {
-    
 
     /// Tries each account. Without any, it still finds out whether authentication is on.
     func logins(of accounts: [Account], at url: String) async throws(MemberError) -> Logins {

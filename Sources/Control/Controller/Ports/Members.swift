@@ -66,7 +66,6 @@ package protocol Members: Sendable {
 }
 
 extension Members {
-    
 
     package func hash(
         at revision: Int64,

@@ -3,7 +3,6 @@ import Planning
 
 /// The steps of a standby.
 extension Executor {
-    
 
     /// Runs beside reconciles, and changes nothing but the standby's data.
     func stageStandby(
@@ -30,7 +29,7 @@ extension Executor {
             (data.updated, data.failure, data.failures) = (now, nil, 0)
             if update.isComplete, point == update.point { data.synced = update.order.asked }
         }
-        
+
         guard let fetched, update?.isSnapshot == true else { return .unchanged }
         return .changed(from: fetched.source, to: "\(member), at revision \(fetched.revision)")
     }

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Planning
+package import Planning
 import Synchronization
 
 /// What this operator knows about a seed's data. A new operator builds the seed again, or checks
@@ -29,7 +29,8 @@ final class RebuildMemory: Sendable {
 }
 
 extension Executor {
-    func observeRebuild(_ seen: inout Observation) async {
+    /// Adds what this operator remembers of a seed or a standby.
+    package func observeRebuild(_ seen: inout Observation) async {
         seen.staged = memory.staged.withLock { $0 }
         let (isAsked, now) = (seen.spec.standby?.promote == true, seen.now.wall)
         seen.promotionAsked = memory.promotionAsked.withLock { time in

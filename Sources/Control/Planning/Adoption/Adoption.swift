@@ -147,11 +147,12 @@ extension ClusterRecord {
             )
         }
         passOver(list.entries.map(\.name))
-        adoption = source
-        adoption?.members = members
+        var source = source
+        source?.members = members
         if let url = addresses.first.flatMap({ MemberURL($0.clientURL) }) {
-            adoption?.clientPort = url.port
+            source?.clientPort = url.port
         }
+        adoption = source
     }
 
     /// The original members that are listed under a new ID. The scripts of some charts remove a

@@ -23,10 +23,10 @@ extension ClusterView {
         ].compactMap(\.self)
     }
 
-    
-
     package var dueBackup: BackupOrder? {
-        guard let backups = seen.backups, backups.underWay == nil, permits(.backups), voters.hasQuorum else {
+        guard let backups = seen.backups, backups.underWay == nil, permits(.backups),
+            voters.hasQuorum
+        else {
             return nil
         }
         let now = seen.now.wall

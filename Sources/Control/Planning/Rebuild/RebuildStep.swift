@@ -62,7 +62,10 @@ package enum RebuildStep: Hashable, Sendable {
             ("BeginRecovery", .recoveryBegun, "begin recovery from a surviving member")
         case .cancelRecovery: ("CancelRecovery", .recoveryCancelled, "cancel the recovery")
         case .chooseSurvivor(let name?):
-            ("SelectSurvivor", .survivorChosen, "select \(name), the most up-to-date surviving member")
+            (
+                "SelectSurvivor", .survivorChosen,
+                "select \(name), the most up-to-date surviving member"
+            )
         case .chooseSurvivor(nil):
             ("SelectSurvivor", .survivorChosen, "continue without a surviving member")
         case .deferSalvage:
@@ -73,13 +76,19 @@ package enum RebuildStep: Hashable, Sendable {
         case .skipSalvage:
             ("SkipSafetyBackup", .salvageSkipped, "continue the restore without a safety backup")
         case .dropRestore:
-            ("DropRestore", .restoreDropped, "recover from the surviving member instead of the backup")
+            (
+                "DropRestore", .restoreDropped,
+                "recover from the surviving member instead of the backup"
+            )
         case .makeRoom(let members):
             ("MakeRoom", nil, "give up the Pods of \(members.joined(separator: ", "))")
         case .buildSeed:
             ("CreateSeedMember", .seedBuilt, "create the first member of the new cluster")
         case .usePreparedSeed:
-            ("CreateSeedMember", .seedBuilt, "switch to the member that was prepared for the restore")
+            (
+                "CreateSeedMember", .seedBuilt,
+                "switch to the member that was prepared for the restore"
+            )
         case .retireOld: ("RetireOldMembers", .recovered, "retire the old members' directories")
         case .saveReplacedData(let id):
             ("SnapshotSurvivor", .salvaged, "snapshot the data that restore \(id) replaced")
@@ -89,7 +98,10 @@ package enum RebuildStep: Hashable, Sendable {
             ("ReleaseReplacedMembers", nil, "release the members that restore \(id) replaced")
         case .stageStandby(nil): ("UpdateStandby", nil, "check the standby's data")
         case .stageStandby(let fetched?):
-            ("UpdateStandby", isJournaled ? .standbyLoaded : nil, "update the standby with \(fetched.source)")
+            (
+                "UpdateStandby", isJournaled ? .standbyLoaded : nil,
+                "update the standby with \(fetched.source)"
+            )
         case .promoteStandby: ("PromoteStandby", .standbyPromoted, "promote the standby")
         }
     }

@@ -47,7 +47,11 @@ extension ClusterRecord {
     package var activity: Activity {
         get { storedActivity == .serving && isAdopting ? .adopting(adoption) : storedActivity }
         set {
-            if case .adopting = newValue { storedActivity = .serving } else { storedActivity = newValue }
+            if case .adopting = newValue {
+                storedActivity = .serving
+            } else {
+                storedActivity = newValue
+            }
         }
     }
 

@@ -33,9 +33,9 @@ package struct ClusterRecord: Hashable, Sendable {
     package var incarnation: Int
     /// Never `.adopting`, which follows from the members. Use `activity`.
     var storedActivity = Activity.planned
-    package internal(set) var desired: Desired
+    package private(set) var desired: Desired
     /// The value of `desired` before deletion was requested; nil if it never was.
-    package internal(set) var desiredBefore: Desired?
+    package private(set) var desiredBefore: Desired?
     /// The value of `--initial-cluster-token`.
     package var token: String
     /// etcd's cluster ID in lower-case hexadecimal, computed in advance from the token and peer
@@ -46,14 +46,14 @@ package struct ClusterRecord: Hashable, Sendable {
     package var nextOrdinal: Int
     /// Removed members, newest last. They keep IDs from being reused (safety rule 6), and show how
     /// often members were replaced (safety rule 15).
-    package internal(set) var departed: [Departed]
+    package private(set) var departed: [Departed]
     /// The voters added outside the operator, as last observed; nil if there are none.
     package var unmanagedVoters: [UnmanagedVoter]?
     /// The declared users, by name; nil if there are none.
     package var users: [String: UserRecord]?
     /// Nil unless the cluster came from a StatefulSet.
     @Shared package var adoption: Adoption?
-    
+
     /// Oldest first; nil if there are none.
     package var replaced: [ReplacedCluster]?
     /// Every restore ever started, oldest first; nil if there are none.
@@ -88,128 +88,6 @@ package struct ClusterRecord: Hashable, Sendable {
     /// Identifies the directory of `source`, so that a different one at the same path is noticed
     /// (safety rule 10).
     package var sourceFolder: FileIdentity?
-
-    
-
-    /// A member's address and its pair of ports within a block. A removed member frees its slot,
-    /// and free slots are reused in rotation.
-    package struct Slot: Hashable, Sendable, Codable {
-        /// The IP address or host name.
-        package let address: String
-        /// The first port of the block.
-        package let block: Int
-        /// The index of the pair in the block, from 0.
-        package let number: Int
-        /// Set where each member has a host name of its own in this DNS domain.
-        package let domain: String?
-
-        /// The number of pairs in a block: enough for nine members and one replacement.
-        package static let count = 10
-
-        package init(address: String, block: Int, number: Int) {
-            self.address = address
-            self.block = block
-            self.number = number
-            domain = nil
-        }
-
-        /// A member's own host name, with etcd's standard ports.
-        package init(member: String, domain: String) {
-            address = "\(member).\(domain)"
-            block = 2379
-            number = 0
-            self.domain = domain
-        }
-
-        package var clientPort: Int { block + 2 * number }
-        package var peerPort: Int { clientPort + 1 }
-        package var clientURL: String { clientURL(tls: false) }
-        package var peerURL: String { peerURL(tls: false) }
-
-        package func clientURL(tls: Bool) -> String { url(clientPort, tls: tls) }
-        package func peerURL(tls: Bool) -> String { url(peerPort, tls: tls) }
-
-        private func url(_ port: Int, tls: Bool) -> String {
-            "\(tls ? "https" : "http")://\(hostPort(address, port))"
-        }
-    }
-
-    package struct Member: Hashable, Sendable, Codable {
-        package let name: String
-        package let ordinal: Int
-        package let slot: Slot
-        /// Computed in advance for the initial members. For later ones it is recorded once the
-        /// cluster has added them.
-        package var id: EtcdMemberID?
-        /// Whether the member is known to vote. False for a joining member until it is promoted.
-        package var isVoter: Bool
-        /// Set when the member is marked for removal, before any step of the removal.
-        package var departure: Departure?
-        /// A process was, or may have been, started for the member. Persisted before the start.
-        package var launched: Bool
-        /// The member's WAL has been observed. From then on an empty directory means data loss.
-        package var hasLog: Bool
-        /// The configuration of the last or imminent start. Only a rollout changes it (safety rule
-        /// 35).
-        @Shared package var launch: LaunchRecord?
-        /// The configuration for the next start; nil to keep `launch`.
-        @Shared package var next: LaunchRecord?
-        /// The last working configuration, kept while `launch` is on probation.
-        @Shared package var lastGood: LaunchRecord?
-        /// The entry of `spec.storage.paths` that holds the member's files; nil for the state
-        /// directory.
-        package let disk: String?
-        /// The address of an adopted member, which runs outside the operator until it is replaced.
-        /// Its slot is unused, and reserved for the replacement.
-        package private(set) var adopted: Address?
-        /// True if the peer URL is https, and otherwise nil. Peers know a member by that URL, so it
-        /// never changes.
-        let peerTLS: Bool?
-
-        /// The URLs of an adopted member.
-        package struct Address: Hashable, Sendable, Codable {
-            package let clientURL: String
-            package let peerURL: String
-
-            package init(clientURL: String, peerURL: String) {
-                self.clientURL = clientURL
-                self.peerURL = peerURL
-            }
-        }
-
-        package init(
-            name: String,
-            ordinal: Int,
-            slot: Slot,
-            id: EtcdMemberID?,
-            isVoter: Bool = true,
-            launched: Bool = false,
-            hasLog: Bool = false,
-            launch: LaunchRecord? = nil,
-            disk: String? = nil,
-            adopted: Address? = nil,
-            peerTLS: Bool = false
-        ) {
-            self.name = name
-            self.ordinal = ordinal
-            self.slot = slot
-            self.id = id
-            self.isVoter = isVoter
-            self.launched = launched
-            self.hasLog = hasLog
-            self.launch = launch
-            self.disk = disk
-            self.adopted = adopted
-            self.peerTLS = peerTLS ? true : nil
-        }
-
-        /// https once the member's configuration serves it.
-        package var clientURL: String {
-            adopted?.clientURL ?? slot.clientURL(tls: hasPeerTLS || launch?.tls != nil)
-        }
-
-        package var peerURL: String { adopted?.peerURL ?? slot.peerURL(tls: hasPeerTLS) }
-    }
 
     package init(
         cluster: EtcdCluster,
@@ -273,57 +151,6 @@ package struct ClusterRecord: Hashable, Sendable {
                 )
             )
         }
-    }
-}
-
-/// A member's pinned binary and arguments.
-///
-/// The path of the state directory is supplied at each start instead, so that a moved or copied
-/// state directory runs its own binaries on its own data.
-package struct LaunchRecord: Hashable, Sendable, Codable {
-    /// The operator's own copy of the binary, below `<state-dir>/bin`.
-    package var program: String
-    /// SHA-256 of that copy, lower-case hexadecimal.
-    package var sha256: String
-    /// All but `--data-dir`, `--initial-cluster-state` and the certificate files, which are added
-    /// at each start.
-    package var arguments: [String]
-    /// The `spec.restartedAt` that this was created from. A new value changes the record, and so
-    /// causes a restart.
-    package var restartedAt: String?
-    /// The `spec.pod` that it runs with; nil for the default.
-    @Shared package var pod: ClusterSpec.Pod?
-    /// Nil if it has no certificates.
-    package var tls: LaunchTLS?
-
-    package init(
-        program: String,
-        sha256: String,
-        arguments: [String],
-        restartedAt: String? = nil
-    ) {
-        self.program = program
-        self.sha256 = sha256
-        self.arguments = arguments
-        self.restartedAt = restartedAt
-    }
-
-    /// Takes the rest from the spec that the arguments were made from.
-    package init(
-        program: String,
-        sha256: String,
-        arguments: [String],
-        spec: ClusterSpec,
-        trustHash: String?
-    ) {
-        self.init(
-            program: program,
-            sha256: sha256,
-            arguments: arguments,
-            restartedAt: spec.restartedAt
-        )
-        pod = spec.pod.isDefault ? nil : spec.pod
-        tls = LaunchTLS(spec.tls, trustHash: trustHash)
     }
 }
 
@@ -459,4 +286,107 @@ extension ClusterRecord {
 /// `address:port`, with brackets around an IPv6 address.
 package func hostPort(_ address: String, _ port: Int) -> String {
     address.contains(":") ? "[\(address)]:\(port)" : "\(address):\(port)"
+}
+
+/// The stored form keeps the keys of every release, and spreads the activity over four of them.
+extension ClusterRecord: Codable {
+    private enum Key: String, CodingKey {
+        case phase, isStandby, recovery, reservedSeed
+        case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
+        case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
+        case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
+        case source, sourceFolder
+        case unmanagedVoters = "strangers"
+    }
+
+    package init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: Key.self)
+        let activity = Activity(
+            try fields.required(.phase),
+            isStandby: try fields.optional(.isStandby) ?? false,
+            recovery: try fields.optional(.recovery),
+            seed: try fields.optional(.reservedSeed)
+        )
+        guard let activity else {
+            let why = "the phase contradicts isStandby, recovery or reservedSeed"
+            throw DecodingError.dataCorruptedError(
+                forKey: .phase,
+                in: fields,
+                debugDescription: why
+            )
+        }
+        storedActivity = activity
+        namespace = try fields.required(.namespace)
+        name = try fields.required(.name)
+        uid = try fields.required(.uid)
+        incarnation = try fields.required(.incarnation)
+        desired = try fields.required(.desired)
+        desiredBefore = try fields.optional(.desiredBefore)
+        token = try fields.required(.token)
+        clusterID = try fields.required(.clusterID)
+        members = try fields.required(.members)
+        nextOrdinal = try fields.required(.nextOrdinal)
+        departed = try fields.required(.departed)
+        unmanagedVoters = try fields.optional(.unmanagedVoters)
+        users = try fields.optional(.users)
+        replaced = try fields.optional(.replaced)
+        restores = try fields.optional(.restores)
+        predecessors = try fields.optional(.predecessors)
+        defaults = try fields.optional(.defaults)
+        objectDefaults = try fields.optional(.objectDefaults)
+        scheduleOffset = try fields.optional(.scheduleOffset)
+        source = try fields.required(.source)
+        sourceFolder = try fields.optional(.sourceFolder)
+        accepted = try fields.required(.accepted)
+        applied = try fields.required(.applied)
+        adoption = try fields.optional(.adoption)
+        lastDataLoss = try fields.optional(.lastDataLoss)
+        rollout = try fields.optional(.rollout)
+        retiringTLS = try fields.optional(.retiringTLS)
+    }
+
+    package func encode(to encoder: any Encoder) throws {
+        var fields = encoder.container(keyedBy: Key.self)
+        try fields.encode(phase, forKey: .phase)
+        if isStandby { try fields.encode(true, forKey: .isStandby) }
+        try fields.encodeIfPresent(recovery, forKey: .recovery)
+        try fields.encodeIfPresent(reservedSeed, forKey: .reservedSeed)
+        try fields.encode(namespace, forKey: .namespace)
+        try fields.encode(name, forKey: .name)
+        try fields.encode(uid, forKey: .uid)
+        try fields.encode(incarnation, forKey: .incarnation)
+        try fields.encode(desired, forKey: .desired)
+        try fields.encodeIfPresent(desiredBefore, forKey: .desiredBefore)
+        try fields.encode(token, forKey: .token)
+        try fields.encode(clusterID, forKey: .clusterID)
+        try fields.encode(members, forKey: .members)
+        try fields.encode(nextOrdinal, forKey: .nextOrdinal)
+        try fields.encode(departed, forKey: .departed)
+        try fields.encodeIfPresent(unmanagedVoters, forKey: .unmanagedVoters)
+        try fields.encodeIfPresent(users, forKey: .users)
+        try fields.encodeIfPresent(adoption, forKey: .adoption)
+        try fields.encodeIfPresent(replaced, forKey: .replaced)
+        try fields.encodeIfPresent(restores, forKey: .restores)
+        try fields.encodeIfPresent(lastDataLoss, forKey: .lastDataLoss)
+        try fields.encodeIfPresent(predecessors, forKey: .predecessors)
+        try fields.encodeIfPresent(rollout, forKey: .rollout)
+        try fields.encodeIfPresent(defaults, forKey: .defaults)
+        try fields.encodeIfPresent(objectDefaults, forKey: .objectDefaults)
+        try fields.encodeIfPresent(scheduleOffset, forKey: .scheduleOffset)
+        try fields.encode(accepted, forKey: .accepted)
+        try fields.encode(applied, forKey: .applied)
+        try fields.encodeIfPresent(retiringTLS, forKey: .retiringTLS)
+        try fields.encode(source, forKey: .source)
+        try fields.encodeIfPresent(sourceFolder, forKey: .sourceFolder)
+    }
+}
+
+extension KeyedDecodingContainer {
+    fileprivate func required<Value: Decodable>(_ key: Key) throws -> Value {
+        try decode(Value.self, forKey: key)
+    }
+
+    fileprivate func optional<Value: Decodable>(_ key: Key) throws -> Value? {
+        try decodeIfPresent(Value.self, forKey: key)
+    }
 }

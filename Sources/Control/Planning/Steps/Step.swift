@@ -118,7 +118,7 @@ package enum Step: Hashable, Sendable {
             .putBack, .allocateMember, .addLearner, .recordLearner, .promote, .recordVoter,
             .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
             .haltRollout, .finishRollout, .enableAuthentication, .updateRootUsers,
-.disableAuthentication, .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .rebuild:
+            .disableAuthentication, .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .rebuild:
             false
         }
     }

@@ -5,13 +5,11 @@ extension ClusterView {
     /// operator's user.
     func authenticate() -> [Proposal] {
         guard permits(.users), isMeantToRun,
- let auth = seen.auth, !auth.isLockedOut, auth.obstacle == nil, auth.failure == nil,
+            let auth = seen.auth, !auth.isLockedOut, auth.obstacle == nil, auth.failure == nil,
             let change = authChange, spec.auth.enabled == false || record.mayUsePasswords
         else { return [] }
         return [.act(change.step, because: change.reason, .running)]
     }
-
-    
 
     /// What separates the cluster from the spec; nil if nothing does, or that is unknown.
     private var authChange: (step: Step, reason: String)? {

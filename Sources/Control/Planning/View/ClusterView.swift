@@ -31,7 +31,9 @@ package final class ClusterView: Sendable {
     var spec: ClusterSpec { seen.spec }
 
     /// Neither `down`, a deletion nor `replicas: 0` keeps the members stopped.
-    var isMeantToRun: Bool { record.desired == .up && (spec.replicas > 0 || !record.activity.permits(.shutdown)) }
+    var isMeantToRun: Bool {
+        record.desired == .up && (spec.replicas > 0 || !record.activity.permits(.shutdown))
+    }
 
     /// The members that are not marked for removal.
     var staying: [MemberView] { members.filter { !$0.isLeaving } }

@@ -5,7 +5,7 @@ package import Planning
 import Synchronization
 
 /// Makes a restore's safety backup in the Pods that the record keeps for it.
-extension PodRuntime: ReplacedData {
+extension PodRuntime {
     /// How many attempts wait for every member, since any of them may have the newest data.
     private static let patientAttempts = 3
 

@@ -4,7 +4,7 @@ package import Planning
 import Synchronization
 
 /// A standby: each fetched file goes from the work Pod to the only member's Pod.
-extension PodRuntime: StandbyData {
+extension PodRuntime {
     package func stage(
         _ fetched: PreparedRestore?,
         for member: String,

@@ -21,7 +21,9 @@ final class Timeline {
     private(set) var states: [(revision: Int64, hash: UInt32, at: Int)] = []
 
     init(_ replica: Replica, _ origin: Origin, after previous: Timeline?, at now: Int) {
-        (clusterID, self.origin, self.previous, beganAt) = (replica.clusterID, origin, previous, now)
+        (clusterID, self.origin, self.previous, beganAt) = (
+            replica.clusterID, origin, previous, now
+        )
         extend(with: replica, at: now)
     }
 
@@ -31,7 +33,9 @@ final class Timeline {
             story.apply(command)
             // What precedes this is the snapshot that the cluster was built from.
             if case .begin = command { states = [] }
-            if story.revision != states.last?.revision { states.append((story.revision, story.hash, now)) }
+            if story.revision != states.last?.revision {
+                states.append((story.revision, story.hash, now))
+            }
         }
     }
 

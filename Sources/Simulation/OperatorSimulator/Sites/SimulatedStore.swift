@@ -38,7 +38,8 @@ final class Bucket {
     func backups(of clusterID: UInt64, asOf time: Int) -> [Backup] {
         manifests.sorted { $0.key < $1.key }.compactMap { name, backup in
             guard backup.clusterID == String(clusterID, radix: 16), backup.cause != .safety,
-                objects[name]?.storedAt ?? .max <= time, objects[name.dropLast(4) + "deleted"] == nil
+                objects[name]?.storedAt ?? .max <= time,
+                objects[name.dropLast(4) + "deleted"] == nil
             else { return nil }
             return backup
         }
@@ -79,7 +80,8 @@ struct SimulatedStore: ObjectStore {
         }
     }
 
-    func store(_ file: any DiskFile, as name: String, progress: (Int64) -> Void) throws(StoreError) {
+    func store(_ file: any DiskFile, as name: String, progress: (Int64) -> Void) throws(StoreError)
+    {
         try connect()
         let bytes = try onDisk { () throws(DiskError) in
             try file.read(at: 0, count: Int(try file.size()))

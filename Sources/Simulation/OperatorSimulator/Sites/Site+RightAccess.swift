@@ -10,7 +10,10 @@ extension Site {
         guard seedNeedsAuthentication else { return }
         stage.count(.rebuiltWithAuthentication)
         if !replica.story.auth.isEnabled {
-            report(SiteChecker.access, "a cluster with spec.auth.enabled was rebuilt without authentication")
+            report(
+                SiteChecker.access,
+                "a cluster with spec.auth.enabled was rebuilt without authentication"
+            )
         }
     }
 
@@ -38,7 +41,8 @@ extension Site {
         let resource = userResources.first { $0.name == name }
         let stored = resource.flatMap { try? machine.directory?.users.credentials(of: $0) }
         let account = Account(name: name, password: stored?.files["password"] ?? "")
-        return state.accepts(machine.aliased(account)) ? nil : "the stored password of \(name) is rejected"
+        return state.accepts(machine.aliased(account))
+            ? nil : "the stored password of \(name) is rejected"
     }
 
     /// The declared users, as the operator last published them.

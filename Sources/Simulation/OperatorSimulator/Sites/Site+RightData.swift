@@ -15,11 +15,20 @@ extension Site {
             stage.count(.restoreChecked)
             let wanted = world.history.timelines[request.clusterID]?.hash(at: request.revision)
             if data.hash != wanted {
-                report(SiteChecker.data, "restore \(restore.id) lacks the data of revision \(request.revision)")
+                report(
+                    SiteChecker.data,
+                    "restore \(restore.id) lacks the data of revision \(request.revision)"
+                )
             }
         } else if restore.id == ClusterRecord.promotionID, let source, let store = spec.follows {
             stage.count(.promotionChecked)
-            checkNewest(data, of: source.timeline, in: [world.bucket(store)], asOf: asked, restore.id)
+            checkNewest(
+                data,
+                of: source.timeline,
+                in: [world.bucket(store)],
+                asOf: asked,
+                restore.id
+            )
         } else {
             stage.count(.dataLossChecked)
             checkNewest(data, of: timeline, in: buckets, asOf: asked, restore.id)
@@ -56,8 +65,12 @@ extension Site {
 
     /// A rewind is about to write.
     func rewinds(_ command: Command) {
-        let key = if case .put(let key, _) = command { key } else if case .delete(let key) = command { key } else { "" }
-        guard !requests.keys.contains(where: { key.hasPrefix("/\($0.prefix { $0 != "-" })/") }) else { return }
+        let key =
+            if case .put(let key, _) = command { key } else if case .delete(let key) = command {
+                key
+            } else { "" }
+        guard !requests.keys.contains(where: { key.hasPrefix("/\($0.prefix { $0 != "-" })/") })
+        else { return }
         report(SiteChecker.data, "a rewind wrote \(key), which is not its user's")
     }
 
@@ -76,12 +89,17 @@ extension Site {
             guard result.phase == .done, leader.clusterID == request.clusterID else { continue }
             stage.count(.rewindChecked)
             var past = Replica.Story()
-            for command in leader.commands() where past.revision < request.revision { past.apply(command) }
+            for command in leader.commands() where past.revision < request.revision {
+                past.apply(command)
+            }
             func own(_ story: Replica.Story) -> [String: String] {
                 story.store.filter { $0.key.hasPrefix("/\(name)/") }
             }
             if own(past) != own(leader.story) {
-                report(SiteChecker.data, "after rewind \(request.id), the keys are not those of revision \(request.revision)")
+                report(
+                    SiteChecker.data,
+                    "after rewind \(request.id), the keys are not those of revision \(request.revision)"
+                )
             }
         }
     }

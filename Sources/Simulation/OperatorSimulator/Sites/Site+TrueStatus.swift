@@ -20,7 +20,11 @@ extension Site {
             untrueSince[untruth.text] = since
             guard stage.now - since > untruth.bound * 1_000_000 else { continue }
             let text = "for \(untruth.bound)s, \(untruth.text)"
-            if let known = untruth.known { world.meet(known, text) } else { report(SiteChecker.status, text) }
+            if let known = untruth.known {
+                world.meet(known, text)
+            } else {
+                report(SiteChecker.status, text)
+            }
         }
     }
 
@@ -48,10 +52,18 @@ extension Site {
     /// A standby is Ready up to a lag of five minutes.
     private func untruths(ofStandbyAt revision: Int64) -> [Untruth] {
         guard let store = spec.follows, let followed = source?.timeline,
-            let saved = world.bucket(store).reach(of: followed.clusterID, asOf: stage.now - 300_000_000),
+            let saved = world.bucket(store).reach(
+                of: followed.clusterID,
+                asOf: stage.now - 300_000_000
+            ),
             revision < saved
         else { return [] }
-        return [Untruth(text: "the standby was Ready without what was saved five minutes before", bound: 60)]
+        return [
+            Untruth(
+                text: "the standby was Ready without what was saved five minutes before",
+                bound: 60
+            )
+        ]
     }
 
     private var backupUntruths: [Untruth] {
@@ -67,6 +79,8 @@ extension Site {
         guard let written = timeline.revision(asOf: stage.now - tolerated),
             reaches.allSatisfy({ $0 ?? 0 < written })
         else { return [] }
-        return [Untruth(text: "BackupHealthy was True while old writes were in no store", bound: 120)]
+        return [
+            Untruth(text: "BackupHealthy was True while old writes were in no store", bound: 120)
+        ]
     }
 }

@@ -33,7 +33,13 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var untrueSince: [String: Int] = [:]
     var hasLostMember = false
 
-    init(_ name: String, _ machine: OperatorWorld, _ spec: SiteSpec, following source: Site?, in world: SiteWorld) {
+    init(
+        _ name: String,
+        _ machine: OperatorWorld,
+        _ spec: SiteSpec,
+        following source: Site?,
+        in world: SiteWorld
+    ) {
         self.name = name
         self.machine = machine
         self.spec = spec
@@ -51,7 +57,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// The leader of the newest cluster, if a quorum confirms it.
     var leader: Replica? {
         machine.processes.compactMap(\.active).first { replica in
-            replica.isLeader && replica.clusterID == timeline?.clusterID && machine.confirms(replica)
+            replica.isLeader && replica.clusterID == timeline?.clusterID
+                && machine.confirms(replica)
         }
     }
 

@@ -26,7 +26,10 @@ extension SiteWorld {
         case .totalLoss: return primary.loseData(ofAll: true, &generator)
         case .storeOutage:
             let bucket = generator.pick(primary.buckets)
-            bucket.downUntil = max(bucket.downUntil, stage.now + generator.within(5...200) * 1_000_000)
+            bucket.downUntil = max(
+                bucket.downUntil,
+                stage.now + generator.within(5...200) * 1_000_000
+            )
             machine.note(.fault, "\(bucket.path) is down until \(bucket.downUntil / 1_000_000)s")
         case .failover: return failOver(&generator)
         case .userDrift: return primary.changeUserByHand(&generator)
@@ -92,7 +95,8 @@ extension Site {
         case .settings: spec.restarts += 1
         case .authentication: spec.hasAuthentication.toggle()
         case .secondStore:
-            spec.stores = spec.stores.count == 1 ? spec.stores + [SiteSpec.secondStore] : [spec.stores[0]]
+            spec.stores =
+                spec.stores.count == 1 ? spec.stores + [SiteSpec.secondStore] : [spec.stores[0]]
         case .version:
             // An edit that skips a version is refused, and then so are all later ones.
             guard leader?.story.version == spec.minor, let record = machine.record,
@@ -116,7 +120,8 @@ extension Site {
             spec.restore = request
         case .rewind:
             let name = generator.pick(SiteWorld.userNames)
-            guard spec.users[name] != nil, !isRewinding(name), let request = request(name, &generator)
+            guard spec.users[name] != nil, !isRewinding(name),
+                let request = request(name, &generator)
             else { return false }
             spec.users[name]?.rewind = request
         default: fatalError("\(fault) is not a fault of this world")

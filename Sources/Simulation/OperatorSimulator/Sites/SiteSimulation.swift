@@ -45,7 +45,9 @@ package final class SiteSimulation {
         world.addSite(spec)
         write()
         supervise()
-        let schedule = FaultSchedule(stage, options.faults) { [unowned world] in world.inject($0, &$1) }
+        let schedule = FaultSchedule(stage, options.faults) { [unowned world] in
+            world.inject($0, &$1)
+        }
         schedule.start()
         stage.note(.phase, -1) { "--- faults for \(options.duration)ms" }
         run(for: options.duration / 1_000)
@@ -91,7 +93,9 @@ package final class SiteSimulation {
     private func supervise() {
         stage.plan(in: 5_000_000) { [unowned self] in
             for site in world.living {
-                for replica in site.machine.processes.compactMap(\.active) { world.history.observe(replica) }
+                for replica in site.machine.processes.compactMap(\.active) {
+                    world.history.observe(replica)
+                }
                 site.checkRewinds()
                 site.checkStatus()
                 site.machine.startOperator()
@@ -113,7 +117,10 @@ package final class SiteSimulation {
         for site in world.living where !hasEnded {
             guard let why = site.unsettled else { continue }
             let ready = site.machine.status?.condition(.ready)?.message ?? ""
-            site.report(OperatorChecker.convergence, "after \(Self.timeToConverge)s, \(why): \(ready)")
+            site.report(
+                OperatorChecker.convergence,
+                "after \(Self.timeToConverge)s, \(why): \(ready)"
+            )
         }
         let site = world.primary
         var difference: String?
@@ -122,7 +129,10 @@ package final class SiteSimulation {
             return difference == nil
         }
         guard !hasEnded, let difference else { return }
-        site.report(SiteChecker.access, "\(Self.timeToFixAccess)s after the cluster settled, \(difference)")
+        site.report(
+            SiteChecker.access,
+            "\(Self.timeToFixAccess)s after the cluster settled, \(difference)"
+        )
     }
 }
 
@@ -153,8 +163,11 @@ extension Site {
         if let name = spec.users.keys.sorted().first(where: isRewinding) {
             return "the rewind of \(name) has not ended"
         }
-        let recent = timeline?.revision(asOf: stage.now - (spec.isContinuous ? 60 : 300) * 1_000_000)
-        for bucket in buckets where bucket.reach(of: leader.clusterID, asOf: stage.now) ?? -1 < recent ?? 0 {
+        let recent = timeline?.revision(
+            asOf: stage.now - (spec.isContinuous ? 60 : 300) * 1_000_000
+        )
+        for bucket in buckets
+        where bucket.reach(of: leader.clusterID, asOf: stage.now) ?? -1 < recent ?? 0 {
             return "\(bucket.path) lacks recent writes"
         }
         return status.condition(.backupHealthy)?.status == .true ? nil : "BackupHealthy is not True"

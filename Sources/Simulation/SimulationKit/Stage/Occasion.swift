@@ -184,7 +184,8 @@ package enum Occasion: String, CaseIterable, Sendable {
             .stepRolledOut, .stepScaled, .writeForgiven, .stepRestoreBegun, .restored,
             .replacementGranted, .replacementRefused,
         ]
-        return shared + Array(Occasion.allCases.drop { $0 != .podEvicted }.prefix { $0 != .stepBackupTaken })
+        return shared
+            + Array(Occasion.allCases.drop { $0 != .podEvicted }.prefix { $0 != .stepBackupTaken })
     }()
     package static let ofSites: [Occasion] = {
         let shared: [Occasion] = [.stepRecoveryBegun, .stepRolledOut, .stepMemberGivenUp]

@@ -89,7 +89,7 @@ extension ClusterView {
     }
 
     private var unreadableDirectory: String? {
-        members.lazy.compactMap { member in
+        members.compactMap { member in
             switch member.directory {
             case .unknown(let why), .foreign(let why): "\(member.name): \(why)"
             case .unreachable(let absence):

@@ -156,7 +156,8 @@ extension ClusterRecord {
     package mutating func succeed(with seed: Member, clusterID: String, token: String) {
         let old = members
         unmanagedVoters = nil
-        recovery?.clusterID = self.clusterID
+        let oldID = self.clusterID
+        recovery?.clusterID = oldID
         members = [seed]
         nextOrdinal = max(nextOrdinal, seed.ordinal + 1)
         self.clusterID = clusterID

@@ -1,0 +1,47 @@
+import Controller
+import DiskIO
+import Machine
+
+// What a test double does with the requests that its test is not about.
+
+extension Members {
+    func requiresAuthentication(at urls: [String]) async -> Bool? { false }
+
+    func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
+        .notRequired
+    }
+
+    func administer(_: AuthChange, as _: Account?, through url: String) async throws(MemberError) {
+        throw MemberError(.refused, "\(url) does not support authentication")
+    }
+
+    func setDowngrade(to _: String?, through url: String) async throws(MemberError) {
+        throw MemberError(.refused, "\(url) does not support downgrades")
+    }
+}
+
+extension RecoveryTools {
+    func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { DatabaseTraits() }
+
+    func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool { true }
+
+    func stage(
+        _ directory: String,
+        snapshot: String?,
+        segment: String?,
+        log: String
+    ) async throws(OperatorError) -> Int64 {
+        throw OperatorError(.refused, "these tools support no standby", at: directory)
+    }
+}
+
+extension SnapshotTools {
+    func difference(
+        _ old: String,
+        _ new: String,
+        prefix: String,
+        asJSON: Bool
+    ) async throws(OperatorError) -> any DiskFile {
+        throw OperatorError(.refused, "these tools cannot compare snapshots", at: old)
+    }
+}
