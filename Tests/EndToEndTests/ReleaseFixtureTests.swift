@@ -12,7 +12,7 @@ extension EndToEndTests {
     /// What earlier releases stored opens intact. `.ci/make-fixture` makes the archives and shows
     /// which keys were written at which revision.
     @Suite(.serialized) struct ReleaseFixtureTests {
-        static let releases = ["502078e", "0306a36"]
+        static let releases = ["502078e", "0306a36", "10a1ba88"]
 
         static func clusters(of release: String) -> [String] {
             ["plain", "encrypted"] + (release == "502078e" ? [] : ["secure"])
@@ -143,6 +143,145 @@ extension EndToEndTests {
             await client.close()
         }
     }
+
+    /// The current operator continues from each of the archives' `cases`, which have ports of their
+    /// own.
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing)) struct ReleaseCaseTests {
+        static let releases = ["10a1ba88"]
+
+        @Test(arguments: releases)
+        func `a stored standby catches up from its staged data, and is promoted`(release: String)
+            async throws
+        {
+            let fixture = try await ReleaseFixture(release, case: "standby")
+            defer { fixture.directory.remove() }
+            #expect(try fixture.record("standby")["isStandby"] as? Bool == true)
+            // It has staged revision 5 of 7. With the snapshots zeroed, it cannot load one again.
+            let source = "\(fixture.directory.path)/backups/default/plain"
+            let lineage = try #require(fileNames(in: source).first)
+            for file in fileNames(in: "\(source)/\(lineage)") where file.hasSuffix(".db.zst") {
+                let path = "\(source)/\(lineage)/\(file)"
+                let size = try readFile(path).count
+                try Data(count: size).write(to: URL(fileURLWithPath: path))
+            }
+            try fixture.edit("standby.yaml", replacing: "plain,", with: "plain, promote: true,")
+            try await fixture.withOperator {
+                try await fixture.awaitRestored("standby", incarnation: 1)
+                let keys = try await fixture.keys(of: "standby")
+                #expect(keys == "greeting\ngrüß dich\nlast\nwrite\nleased\nyes\n")
+                let record = try fixture.record("standby")
+                #expect(!record.keys.contains("isStandby"))
+            }
+        }
+
+        @Test(arguments: releases)
+        func `a stored user keeps its password, and its rewind does not run again`(release: String)
+            async throws
+        {
+            let fixture = try await ReleaseFixture(release, case: "users")
+            defer { fixture.directory.remove() }
+            let stored = try readFile("\(fixture.home)/shop-password")
+            let login = "--user=shop:\(String(decoding: stored, as: UTF8.self))"
+            // Only the record may show that the rewind has run.
+            let cluster = "\(fixture.home)/state/clusters/default/users"
+            try FileManager.default.removeItem(atPath: "\(cluster)/backup/rewind")
+            // The user gets this permission once the current operator has checked it.
+            let added = "permissions: [{ prefix: /added/, access: Read }, "
+            try fixture.edit("shop.yaml", replacing: "permissions: [", with: added)
+            try await fixture.withOperator {
+                try await eventually("shop has the added permission", within: .seconds(60)) {
+                    try await fixture.etcdctlAsShop("get", "/added/key").status == 0
+                }
+                // A user whose rewind is pending is not ready.
+                try await eventually("shop is ready", within: .seconds(60)) {
+                    let yaml = try await fixture.run("get", "eu", "shop", "-o=yaml")
+                    return yaml.contains("reason: AsSpecified") && yaml.contains("phase: Done")
+                }
+                let cart = try await fixture.etcdctlAsShop(login, "get", "/shop/cart")
+                #expect(cart.output == "/shop/cart\nafter the rewind\n", "\(cart.errors)")
+                #expect(try readFile("\(fixture.home)/shop/password") == stored)
+            }
+        }
+
+        @Test(arguments: releases)
+        func `a stored cluster restores from its second store`(release: String) async throws {
+            let fixture = try await ReleaseFixture(release, case: "two-stores")
+            defer { fixture.directory.remove() }
+            try FileManager.default.removeItem(atPath: "\(fixture.home)/first")
+            // The second store's delta log has the key, and its full backup does not.
+            let spec = "--filename=\(fixture.home)/specs/two-stores.yaml"
+            let saved = try await fixture.run("backup", "cat", "two-stores", "2", "greeting", spec)
+            #expect(saved == "hello\n")
+            let restore = "spec:\n  restore: { id: undo, from: { backup: latest } }"
+            try fixture.edit("two-stores.yaml", replacing: "spec:", with: restore)
+            try await fixture.withOperator {
+                try await fixture.awaitRestored("two-stores", incarnation: 2)
+                #expect(try await fixture.keys(of: "two-stores") == "greeting\nhello\n")
+            }
+        }
+
+        @Test(arguments: releases)
+        func `a stored adoption is completed`(release: String) async throws {
+            let fixture = try await ReleaseFixture(release, case: "adoption")
+            defer { fixture.directory.remove() }
+            let clusterID = try #require(try fixture.record("adoption")["clusterID"] as? String)
+            let (client, peer) = ("http://127.0.0.77:22380", "http://127.0.0.77:22381")
+            let original = try Program(
+                "\(builtPrograms())/etcd-member",
+                [
+                    "--name=original", "--data-dir=\(fixture.home)/original",
+                    "--listen-client-urls=\(client)", "--advertise-client-urls=\(client)",
+                    "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
+                ]
+            )
+            defer { original.signal(SIGKILL) }
+            try await fixture.withOperator {
+                try await eventually("only the managed member is left", within: .seconds(90)) {
+                    try fixture.memberNames("adoption") == ["adoption-1"]
+                }
+                try await original.waitForExit()
+                try await fixture.run("rollout", "status", "adoption")
+                #expect(try await fixture.keys(of: "adoption") == "greeting\nhello\n")
+                #expect(try fixture.status("adoption")["clusterID"] as? String == clusterID)
+            }
+        }
+
+        /// Each case is named after the recovery's phase. In `preparing`, the seed was built while
+        /// the old cluster served, and the recovery has not begun.
+        @Test(arguments: releases)
+        func `a stored restore is completed from each phase`(release: String) async throws {
+            try await sideBySide(["preparing", "stopping", "building", "retiring"]) { name in
+                let fixture = try await ReleaseFixture(release, case: name)
+                defer { fixture.directory.remove() }
+                let recovery = try fixture.record(name)["recovery"] as? [String: Any]
+                let phase: String = recovery?["phase"] as? String ?? "preparing"
+                #expect(phase == name)
+                // Only `stopping` has three members. The test does not wait for others to join.
+                try fixture.edit("\(name).yaml", replacing: "replicas: 3", with: "replicas: 1")
+                let seed = name == "stopping" ? "stopping-3" : "\(name)-1"
+                try await fixture.withOperator {
+                    try await fixture.awaitRestored(name, incarnation: 2)
+                    #expect(try await fixture.keys(of: name) == "greeting\nhello\n")
+                    let record = try fixture.record(name)
+                    #expect(!record.keys.contains("recovery"))
+                    #expect(!record.keys.contains("reservedSeed"))
+                    let restores = try #require(record["restores"] as? [[String: Any]])
+                    #expect(restores.count == 1)
+                    #expect(try fixture.memberNames(name) == [seed])
+
+                    var safety = ""
+                    try await eventually("the replaced data is saved", within: .seconds(60)) {
+                        let list = try await fixture.run("backup", "list", name)
+                        let line = list.split(separator: "\n").first { $0.contains("Safety") }
+                        safety = String(line?.split(separator: " ").first ?? "")
+                        return !safety.isEmpty
+                    }
+                    let replaced = try await fixture.run("backup", "cat", name, safety, "greeting")
+                    #expect(replaced == "replaced\n")
+                }
+            }
+        }
+    }
 }
 
 /// What `etcd-operator credentials` gives a client.
@@ -155,26 +294,66 @@ private struct Login {
 /// An unpacked archive whose specs name its new location, and whose members run the current binary.
 private struct ReleaseFixture {
     let directory: TemporaryDirectory
-    private var state: String { "\(directory.path)/state" }
+    /// Holds `specs` and `state`.
+    let home: String
+    private var state: String { "\(home)/state" }
 
-    init(_ release: String) async throws {
-        directory = try TemporaryDirectory("etcd-operator-fixture")
-        let archive = "\(repositoryRoot())/Tests/EndToEndTests/Testdata/releases/\(release).tar.gz"
-        let unpacked = try await Program.run(
-            try #require(installed("tar")),
-            ["--extract", "--no-same-owner", "--file", archive, "--directory", directory.path]
-        )
-        try #require(unpacked.status == 0, "\(unpacked.errors)")
-        for name in fileNames(in: "\(directory.path)/specs") {
-            let path = "\(directory.path)/specs/\(name)"
-            let spec = String(decoding: try readFile(path), as: UTF8.self)
-                .replacing("/var/tmp/etcd-operator-fixture", with: directory.path)
-            try Data(spec.utf8).write(to: URL(fileURLWithPath: path))
+    /// - Parameter name: A directory in `cases`; nil for the archive's main state directory.
+    init(_ release: String, case name: String? = nil) async throws {
+        let directory = try await unpackRelease(release)
+        self.directory = directory
+        home = directory.path + (name.map { "/cases/\($0)" } ?? "")
+        for file in fileNames(in: "\(home)/specs") {
+            try edit(file, replacing: "/var/tmp/etcd-operator-fixture", with: directory.path)
         }
         try FileManager.default.createSymbolicLink(
             atPath: "\(directory.path)/etcd-member",
             withDestinationPath: "\(builtPrograms())/etcd-member"
         )
+    }
+
+    func edit(_ spec: String, replacing old: String, with new: String) throws {
+        let path = "\(home)/specs/\(spec)"
+        let text = String(decoding: try readFile(path), as: UTF8.self).replacing(old, with: new)
+        try Data(text.utf8).write(to: URL(fileURLWithPath: path), options: .atomic)
+    }
+
+    /// The body of a cluster's `cluster.json`.
+    func record(_ cluster: String) throws -> [String: Any] {
+        try readStatus("\(state)/clusters/default/\(cluster)/cluster.json")
+    }
+
+    func memberNames(_ cluster: String) throws -> [String] {
+        let members = try record(cluster)["members"] as? [[String: Any]] ?? []
+        return members.compactMap { $0["name"] as? String }
+    }
+
+    /// The keys from `a` on, and their values, each on a line.
+    func keys(of cluster: String) async throws -> String {
+        try await run("exec", cluster, "--", "etcdctl", "get", "--from-key", "a")
+    }
+
+    /// Runs `etcdctl` with the present certificate of the user `shop`.
+    func etcdctlAsShop(_ arguments: String...) async throws -> Program.Outcome {
+        let files = "\(home)/shop"
+        try await run("credentials", "users", "--user", "shop", "--output-dir", files)
+        let endpoints = String(decoding: try readFile("\(files)/endpoints"), as: UTF8.self)
+        let flags = [
+            "--endpoints=\(endpoints)", "--cacert=\(files)/ca.crt", "--cert=\(files)/tls.crt",
+            "--key=\(files)/tls.key",
+        ]
+        let etcdctl = try #require(installed("etcdctl"))
+        return try await Program.run(etcdctl, flags + arguments, environment: ["ETCDCTL_API": "3"])
+    }
+
+    /// Waits until the cluster serves in this incarnation, with no restore left to finish.
+    func awaitRestored(_ cluster: String, incarnation: Int) async throws {
+        try await eventually("\(cluster) is restored", within: .seconds(90)) {
+            let found = try status(cluster)
+            let restore = found["restore"] as? [String: Any]
+            return found["incarnation"] as? Int == incarnation
+                && restore?["phase"] as? String == "Done"
+        }
     }
 
     func status(_ cluster: String) throws -> [String: Any] {
@@ -221,7 +400,7 @@ private struct ReleaseFixture {
     func withOperator(_ body: () async throws -> Void) async throws {
         let controller = try Program(
             "\(builtPrograms())/etcd-operator",
-            ["run", "\(directory.path)/specs", "--state-dir", state, "--stop-on-exit"]
+            ["run", "\(home)/specs", "--state-dir", state, "--stop-on-exit"]
         )
         do {
             try await body()

@@ -1,5 +1,7 @@
+import Controller
 import Planning
 import StateFiles
+import TestKit
 import Testing
 
 @Suite struct StoredRecordTests {
@@ -11,5 +13,38 @@ import Testing
         #expect(text.contains(#""strangers":[{"clientURLs":[],"id":"f8","name":"infra"}]"#))
         let decoded = try JSON.decode(ClusterRecord.self, from: bytes)
         #expect(decoded.unmanagedVoters == record.unmanagedVoters)
+    }
+
+    /// `.ci/make-fixture` describes the cases.
+    @Test(arguments: ["10a1ba88"])
+    func `a release's state files are written back unchanged`(release: String) async throws {
+        let directory = try await unpackRelease(release)
+        defer { directory.remove() }
+        func cluster(_ name: String) -> String {
+            "\(directory.path)/cases/\(name)/state/clusters/default/\(name)"
+        }
+        for name in ["plain", "encrypted", "secure"] {
+            let path = "\(directory.path)/state/clusters/default/\(name)/cluster.json"
+            try checkRoundTrip(ClusterRecord.self, at: path)
+        }
+        let restores = ["preparing", "stopping", "building", "retiring"]
+        for name in ["standby", "users", "two-stores", "adoption"] + restores {
+            try checkRoundTrip(ClusterRecord.self, at: cluster(name) + "/cluster.json")
+        }
+        for name in restores {
+            try checkRoundTrip(PreparedRestore.self, at: cluster(name) + "/restore/state.json")
+        }
+        let point = cluster("standby") + "/members/standby-0/standby/point.json"
+        try checkRoundTrip(StandbyPoint.self, at: point)
+        let credentials = cluster("users") + "/users/shop.credentials.json"
+        try checkRoundTrip(UserCredentials.self, at: credentials)
+    }
+
+    private func checkRoundTrip<Value: Codable>(_ type: Value.Type, at path: String) throws {
+        let stored = try readFile(path)
+        let value = try StateFile.decode(type, from: stored)
+        let old = String(decoding: stored, as: UTF8.self).split(separator: "\n")
+        let new = String(decoding: StateFile.encode(value), as: UTF8.self).split(separator: "\n")
+        #expect(new == old, "\(path)")
     }
 }
