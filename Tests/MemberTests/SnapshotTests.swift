@@ -221,6 +221,36 @@ import Testing
         #expect(try Self.rows(second.openView()) == Self.rows(view))
     }
 
+    /// `.ci/record-snapshot-stream` records the request's body. Members of both releases run side
+    /// by side during an upgrade, so the same rows must also be sent as the same bytes.
+    @Test(arguments: ["10a1ba88"])
+    func `a release's stream loads, and is sent again unchanged`(release: String) async throws {
+        let directory = try await unpackRelease(release, only: ["snapshot-stream"])
+        defer { directory.remove() }
+        let body = try readFile("\(directory.path)/snapshot-stream")
+        let length: Int = body.prefix(8).reduce(0) { $0 << 8 | Int($1) }
+        let end = 8 + length
+        let message = try Raft.Message(decoding: body[8..<end])
+        let snapshot = try #require(message.snapshot)
+        let stream = Array(body[end...])
+
+        let backend = MemoryBackend()
+        var loader = try SnapshotStream.Loader(into: backend)
+        try loader.add(stream)
+        try loader.finish(as: snapshot)
+
+        let encoder = SnapshotStream.Encoder(try backend.openView())
+        #expect(try encoder.snapshot(data: snapshot.data) == snapshot)
+        #expect(try encoder.next(size: 1 << 24) == stream)
+        #expect(message.encoded() == Array(body[8..<end]))
+
+        let keyspace = try Keyspace(backend: backend)
+        #expect(keyspace.revision == 5)
+        #expect(keyspace.allLeases.map(\.sortedKeys.count) == [1])
+        #expect(keyspace.bucketEntries(.members).count == 2)
+        #expect(keyspace.bucketEntries(.authUsers).count == 1)
+    }
+
     @Test func `a stream that is truncated, too long or of another index is refused`() throws {
         let backend = MemoryBackend()
         let owner = try Owner(backend, try #require(Seed.batch(1).first))
