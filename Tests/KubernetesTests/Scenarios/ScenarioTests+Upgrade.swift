@@ -44,7 +44,7 @@ extension ScenarioTests {
             try await pollKubernetes("the safety backup is stored") {
                 try await cluster.get("{.status.backup.count}") == "3"
             }
-            try #require(try await cluster.hasRelayedSnapshot())
+            try #require(try await !cluster.hasRelayedSnapshot())
             try await cluster.requireMembers(toRun: old)
             try await cluster.step("upgrade the members") {
                 let pods = try await cluster.pods()
