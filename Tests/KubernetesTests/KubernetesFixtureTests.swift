@@ -13,7 +13,9 @@ import Testing
 /// What earlier releases stored on Kubernetes and sent between operator and agents is still
 /// understood. `.ci/make-kubernetes-fixture` records the archives.
 @Suite struct KubernetesFixtureTests {
-    static let releases = ["0306a36"]
+    static let releases = ["0306a36"] + releasesWithRecords
+    /// Their archives also have a declared user, and each state that three records went through.
+    static let releasesWithRecords = ["10a1ba88"]
 
     @Test(arguments: releases)
     func `a stored record, journal and status load whole`(release: String) async throws {
@@ -24,12 +26,7 @@ import Testing
             server.state.withLock { $0.objects["configmaps/\(object.name)"] = object }
         }
         let stored = server.object("configmaps/secure-record")["data"].stringFields
-        let records = ConfigMapRecords(
-            resource: resource,
-            api: server,
-            clocks: Clocks(monotonicNow: { .zero }, wallNow: { Timestamp(seconds: 2_000_000_000) }),
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        )
+        let records = makeRecords(of: resource, on: server)
 
         let record = try #require(try await records.load())
         let file = try parse(stored["cluster.json"])
@@ -45,6 +42,67 @@ import Testing
             .flatMap { $0.split(separator: "\n") }
         let journal = try await records.journal()
         #expect(!journal.isEmpty && journal.count == lines.count)
+    }
+
+    /// Loading a record writes it back with a new epoch. Agents of the release still decode it, so
+    /// it must neither lose nor gain a field.
+    @Test(arguments: releasesWithRecords)
+    func `records of standbys, restores and adoptions are written back unchanged`(
+        release: String
+    ) async throws {
+        let states = try await read("records.json", of: release).fields
+        // Each is named after its cluster, its phase, and what was in progress.
+        let expected = [
+            "standby planned isStandby", "standby bootstrapped", "secure planned", "secure started",
+            "secure bootstrapped reservedSeed", "secure bootstrapped reservedSeed stopping",
+            "secure bootstrapped reservedSeed building", "secure bootstrapped replaced retiring",
+            "etcd bootstrapped Joining", "etcd bootstrapped Retiring", "etcd bootstrapped Complete",
+        ]
+        for state in expected { #expect(states[state] != nil, "\(state)") }
+        for (state, stored) in states {
+            let key = "configmaps/\(stored.name)"
+            let server = RecordServer()
+            server.state.withLock { $0.objects[key] = stored }
+            let old = try parse(stored["data", "cluster.json"].stringValue)
+            let metadata: Object = ["name": old["body", "name"], "namespace": "default"]
+            let records = makeRecords(of: ["metadata": metadata], on: server)
+            _ = try await records.load()
+
+            let written = server.object(key)
+            let new = try parse(written["data", "cluster.json"].stringValue)
+            #expect(written["data", "epoch"] != stored["data", "epoch"], "\(state)")
+            #expect(differences(old, new, at: "") == [], "\(state): lost or changed")
+            #expect(differences(new, old, at: "") == [], "\(state): added or changed")
+        }
+    }
+
+    @Test(arguments: releasesWithRecords)
+    func `a user's Secret keeps its credentials, and its status loads`(
+        release: String
+    ) async throws {
+        let objects = try await read("objects.json", of: release)["items"].items
+        let resource = try #require(objects.first { $0["kind"] == "EtcdUser" })
+        let stored = try #require(objects.first { $0["kind"] == "Secret" })
+        let user = UserResource(served: resource)
+        #expect(user.rejection == nil)
+        let status = try #require(user.status)
+        #expect(try lostFields(of: resource["status"], in: status) == [])
+
+        let bench = try await SecurityBench()
+        await bench.runtime.maintain(bench.record)
+        bench.put(stored, as: "shop-etcd")
+        let secrets = UserSecrets(bench.runtime)
+        let credentials = try #require(try await secrets.credentials(of: user))
+        // With another value, the operator would generate a new password.
+        #expect(credentials.rotation == "first")
+        for key in ["username", "password", "ca.crt", "tls.crt", "tls.key", "gateway.crt"] {
+            let value = try #require(bench.value(key, of: "shop-etcd"))
+            #expect(credentials.files[key] == value, "\(key)")
+        }
+
+        try await secrets.save(credentials, of: user)
+        let written = bench.secret("shop-etcd")
+        #expect(differences(stored, written, at: "") == [".metadata.resourceVersion"])
     }
 
     /// A message that loses nothing when it is decoded and encoded again works in both directions:
@@ -88,6 +146,15 @@ import Testing
         AgentRequest.observeWorkPath: (AgentRequest.ObserveWork.self, WorkReport.self),
         AgentRequest.workOrderPath: (AgentRequest.ExecuteWork.self, OrderResult.self),
     ]
+
+    private func makeRecords(of resource: Object, on server: RecordServer) -> ConfigMapRecords {
+        ConfigMapRecords(
+            resource: resource,
+            api: server,
+            clocks: Clocks(monotonicNow: { .zero }, wallNow: { Timestamp(seconds: 2_000_000_000) }),
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        )
+    }
 
     private func read(_ file: String, of release: String) async throws -> Object {
         let archive =

@@ -1,39 +1,42 @@
-import ClusterAPI
-import Controller
+package import ClusterAPI
+package import Controller
 import FoundationEssentials
 import KubernetesAPI
-import Planning
+package import Planning
 import Synchronization
 
 /// Keeps each user's credentials in a Secret that its EtcdUser owns.
-final class UserSecrets: UserStore {
+package final class UserSecrets: UserStore {
     private let runtime: PodRuntime
     /// The last status that was written, by the EtcdUser's UID.
     private let written = Mutex<[String: UserStatus]>([:])
 
-    init(_ runtime: PodRuntime) {
+    package init(_ runtime: PodRuntime) {
         self.runtime = runtime
     }
 
-    func endpoints(of record: ClusterRecord) -> [String] {
+    package func endpoints(of record: ClusterRecord) -> [String] {
         [record.accepted.spec.serviceURL(of: record.cluster)]
     }
 
-    func password(of user: UserResource) async throws(OperatorError) -> String {
+    package func password(of user: UserResource) async throws(OperatorError) -> String {
         guard let reference = user.spec.password.secretKeyRef else {
             throw OperatorError(.refused, "spec.password needs a secretKeyRef")
         }
         return try await runtime.secrets.text(of: reference, field: "spec.password")
     }
 
-    func credentials(of user: UserResource) async throws(OperatorError) -> UserCredentials? {
+    package func credentials(of user: UserResource) async throws(OperatorError) -> UserCredentials?
+    {
         guard let secret = try await read(user) else { return nil }
         var files: [String: String] = [:]
         for key in secret["data"].fields.keys { files[key] = secret.secretText(key) }
         return UserCredentials(files: files, rotation: secret.annotations[MetadataKey.rotation])
     }
 
-    func save(_ credentials: UserCredentials, of user: UserResource) async throws(OperatorError) {
+    package func save(_ credentials: UserCredentials, of user: UserResource)
+        async throws(OperatorError)
+    {
         let known = try await read(user)
         var secret = known ?? Object.named(user.secretName, in: runtime.namespace)
         CommonMetadata(try runtime.currentRecord().accepted.spec).apply(to: &secret)
@@ -60,9 +63,9 @@ final class UserSecrets: UserStore {
     }
 
     /// Kubernetes deletes the Secret with its owner.
-    func removeCredentials(of user: String) async throws(OperatorError) {}
+    package func removeCredentials(of user: String) async throws(OperatorError) {}
 
-    func publish(_ users: [UserResource]) async throws(OperatorError) {
+    package func publish(_ users: [UserResource]) async throws(OperatorError) {
         let uids = Set(users.map(\.metadata.uid))
         written.withLock { all in all = all.filter { uids.contains($0.key) } }
         for var user in users where user.status?.ready != nil {
