@@ -32,7 +32,7 @@ extension MemberWorld {
         guard story.downgrade == nil else {
             throw MemberError(.alreadyDone, "etcdserver: cluster has a downgrade job in progress")
         }
-        guard let target = EtcdVersion(version)?.minor, target == story.version - 1 else {
+        guard let target = EtcdVersion(version + ".0")?.minor, target == story.version - 1 else {
             throw MemberError(.refused, "etcdserver: invalid downgrade target version")
         }
         try commit(.version(target, downgrade: target), on: leader)

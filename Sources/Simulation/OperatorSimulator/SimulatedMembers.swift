@@ -181,6 +181,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
     func setDowngrade(to version: String?, through url: String) async throws(MemberError) {
         try await mutate(url) { (leader) throws(MemberError) in
             try world.setDowngrade(to: version, on: leader)
+            world.site?.world.history.observe(leader)
         }
     }
 

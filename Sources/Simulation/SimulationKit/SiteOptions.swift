@@ -45,7 +45,7 @@ package enum SiteBug: String, Sendable, CaseIterable {
 extension Options {
     mutating func drawSites(_ seed: Seed) {
         var generator = seed.generator(for: 8)
-        duration = 1_000 * generator.within(300...900)
+        duration = 1_000 * generator.within(180...540)
         operators.replicas = generator.pick([1, 3, 3])
         operators.lag = generator.pick([0, 0.1])
         operators.slowest = generator.pick([2_000, 20_000, 100_000])

@@ -1,8 +1,10 @@
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import Planning
 import SimulationKit
+import StorageDoubles
 
 /// etcd's users and permissions become the declared ones, and a rebuild opens no data.
 extension Site {
@@ -46,5 +48,8 @@ extension Site {
     }
 
     /// The declared users, as the operator last published them.
-    var userResources: [UserResource] { (try? machine.directory?.users.resources()) ?? [] }
+    var userResources: [UserResource] {
+        let bytes = try? machine.disk.read(machine.root + "/users/resources.json")
+        return lastUsers.value(in: bytes) { _ in try? machine.directory?.users.resources() } ?? []
+    }
 }

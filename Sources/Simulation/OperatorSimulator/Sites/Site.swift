@@ -32,6 +32,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// Since when each claim of the status has been untrue.
     var untrueSince: [String: Int] = [:]
     var hasLostMember = false
+    var lastUsers = FileMemo<[UserResource]>()
 
     init(
         _ name: String,
@@ -114,7 +115,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// A member has opened its data.
     func starts(_ process: SimulatedProcess, _ replica: Replica) {
         if let known = world.history.timelines[replica.clusterID] {
-            known.extend(with: replica, at: stage.now)
+            for running in machine.processes.compactMap(\.replica) { world.history.observe(running) }
             guard process.minor < known.story.version else { return }
             let versions = "3.\(process.minor) in a cluster of 3.\(known.story.version)"
             return report(SiteChecker.versions, "\(process.name) was started as etcd \(versions)")

@@ -116,7 +116,8 @@ package final class SiteSimulation {
         run(for: Self.timeToConverge) { world.living.allSatisfy { $0.unsettled == nil } }
         for site in world.living where !hasEnded {
             guard let why = site.unsettled else { continue }
-            let ready = site.machine.status?.condition(.ready)?.message ?? ""
+            let status = site.machine.status
+ let ready = "\(status?.condition(.ready)?.message ?? ""); \(status?.plan?.reason ?? "")"
             site.report(
                 OperatorChecker.convergence,
                 "after \(Self.timeToConverge)s, \(why): \(ready)"
@@ -161,7 +162,8 @@ extension Site {
         else { return "the members do not run etcd 3.\(spec.minor)" }
         if let id = spec.restore?.id, !record.hasRestored(id) { return "\(id) has not run" }
         if let name = spec.users.keys.sorted().first(where: isRewinding) {
-            return "the rewind of \(name) has not ended"
+            let condition = userResources.first { $0.name == name }?.status?.conditions.first
+ return "the rewind of \(name) has not ended (\(condition?.message ?? "no status"))"
         }
         let recent = timeline?.revision(
             asOf: stage.now - (spec.isContinuous ? 60 : 300) * 1_000_000

@@ -12,9 +12,8 @@ struct SiteSpec {
         let askedAt: Int
 
         fileprivate var text: String {
-            let from = "from: { backup: \(backup ?? "latest") }"
-            let to = backup == nil ? ", to: { revision: \(revision) }" : ""
-            return "id: \(id), \(from)\(to)"
+            let point = backup.map { "from: { backup: \($0) }" } ?? "to: { revision: \(revision) }"
+            return "id: \(id), \(point)"
         }
     }
 
@@ -62,6 +61,7 @@ struct SiteSpec {
 
     var text: String {
         func store(_ path: String) -> String { "store: { file: { path: \(path) } }" }
+        let base = restore?.backup == nil ? ", from: { backup: latest }" : ""
         let standby = follows.map { "{ cluster: world, \(store($0)), promote: \(promotes) }" }
         return """
             apiVersion: etcd-operator.dev/v1alpha1
@@ -81,7 +81,7 @@ struct SiteSpec {
                 \(stores.count > 1 ? "secondary: { \(store(stores[1])) }" : "# one store")
                 continuous: { enabled: \(isContinuous), flushInterval: 10s }
                 retention: { policy: KeepLast, keepLast: 3 }
-              \(restore.map { "restore: { \($0.text), allowOldUsers: true }" } ?? "# no restore")
+              \(restore.map { "restore: { \($0.text)\(base), allowOldUsers: true }" } ?? "# no restore")
               \(standby.map { "standby: \($0)" } ?? "# no standby")
 
             """
