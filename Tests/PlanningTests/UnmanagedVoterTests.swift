@@ -49,9 +49,10 @@ import Testing
         var seen = cluster(of: 1, and: started).lost(0)
         seen.memberList = nil
         seen.backups = BackupObservation(store: "/backups")
-        seen.backups?.last = BackupObservation.Summary(
-            name: "b",
-            time: seen.now.wall,
+        let now = seen.now.wall
+seen.backups?.last = BackupObservation.Summary(
+name: "b",
+time: now,
             revision: 1,
             size: 1,
             incarnation: 1,

@@ -46,13 +46,6 @@ extension Executor {
         ) { $0.adopt(list, at: addresses, from: origin?.adoption) }
     }
 
-    func retire(_ pod: String, _ record: ClusterRecord) async throws(OperatorError) -> Outcome {
-        guard let adoption = record.adoption, let source = placement.adoptionSource else {
-            return .unchanged
-        }
-        return try await source.retire(pod, of: adoption) ? .done : .unchanged
-    }
-
     private func address(
         of entry: MemberList.Entry,
         _ spec: ClusterSpec,
@@ -128,5 +121,14 @@ extension Executor {
         )
         guard let problem = EtcdCluster.schema.problems(of: transition).first else { return }
         throw OperatorError(.refused, problem.message, at: problem.path)
+    }
+}
+
+extension StepRun {
+    func retire(_ pod: String) async throws(OperatorError) -> Outcome {
+        guard let adoption = record.adoption, let source = placement.adoptionSource else {
+            return .unchanged
+        }
+        return try await source.retire(pod, of: adoption) ? .done : .unchanged
     }
 }

@@ -59,18 +59,19 @@ extension Executor {
         await placement.reserve(record)
         return record
     }
+}
 
+extension StepRun {
     /// Saves the phase `started`, after everything that could fail has succeeded.
     ///
     /// - Parameter restore: Gives the cluster its initial data.
-    func begin(
-        _ record: inout ClusterRecord,
-        _ seen: Observation,
-        with restore: Recovery? = nil
-    ) async throws(OperatorError) {
-        var started = try await configured(record, seen)
+    func begin(with restore: Recovery? = nil, _ prepare: (inout ClusterRecord) -> Void = { _ in })
+        async throws(OperatorError)
+    {
+        var started = try await configured()
+        prepare(&started)
         started.activity = restore.map { .rebuilding(.cloning($0)) } ?? .bootstrapping
-        if restore != nil { started.buildWithoutSurvivor(nonce: newUID()) }
+        if restore != nil { started.buildWithoutSurvivor(nonce: executor.newUID()) }
         for member in started.members { try await memberData.stamp(member.name, in: started) }
         try await records.save(started)
         await placement.reserve(started)
@@ -78,11 +79,7 @@ extension Executor {
     }
 
     /// The record of a planned cluster, with what its members are to be started with.
-    func configured(
-        _ record: ClusterRecord,
-        _ seen: Observation,
-        confirmsPlacement: Bool = true
-    ) async throws(OperatorError) -> ClusterRecord {
+    func configured(confirmsPlacement: Bool = true) async throws(OperatorError) -> ClusterRecord {
         let spec = record.applied.spec
         let pinned = try programs.pin(programs.path(for: spec))
         var next = record

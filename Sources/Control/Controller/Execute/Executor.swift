@@ -113,152 +113,17 @@ package struct Executor: Sendable {
             record = rebuilt
             return .done
         default:
-            guard var current = record else {
+            guard let known = record else {
                 let what = "cannot \(step): no cluster record"
                 throw OperatorError(.state, what, at: storage.location)
             }
             // The caller gets what the step has saved, even if the step then fails.
+            let run = StepRun(self, known, seen)
             var isDiscarded = false
-            defer { record = isDiscarded ? nil : current }
-            let outcome = try await run(step, &current, seen)
+            defer { record = isDiscarded ? nil : run.record }
+            let outcome = try await run.run(step)
             if case .discarded = outcome { isDiscarded = true }
             return outcome
-        }
-    }
-
-    private func run(
-        _ step: Step,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
-        switch step {
-        case .allocate, .adopt, .rebuildRecord: return .unchanged
-        case .begin:
-            guard record.phase == .planned else { return .unchanged }
-            try await begin(&record, seen)
-        case .markBootstrapped: try await changeMembers(&record) { $0.activity = .serving }
-        case .setDesiredState(let desired): try await change(&record) { $0.want(desired) }
-
-        case .start(let name, let state): return try await start(name, state, &record, seen)
-        case .resetFailedStart(let name): return try await resetFailedStart(of: name, &record)
-        case .stop(let names): return try await stop(names)
-        // An unresponsive member is unlikely to use a longer grace period.
-        case .restart(let name): return try await stop([name], gracePeriod: .seconds(3))
-
-        case .discard:
-            let place = try await volumeTrash.discard(record)
-            await placement.release(uid: record.uid)
-            return .discarded(to: place)
-        case .purge(let trash): try await volumeTrash.purge(trash)
-        case .putAside(let name, let place):
-            return try await moveData(of: name, from: place, to: aside(name), record)
-        case .putBack(let name, let place):
-            return try await moveData(of: name, from: place, to: name, record)
-
-        case .setAdoptionStage(let stage):
-            try await changeMembers(&record) { $0.adoption?.stage = stage }
-        case .retirePod(let name): return try await retire(name, record)
-
-        case .allocateMember: try await allocateMember(&record, seen)
-        case .addLearner(let name):
-            return try await request { () throws(MemberError) in
-                try await addLearner(name, &record, seen)
-            }
-        case .recordLearner(let name, let id):
-            try await changeMembers(&record) { $0.update(name) { $0.id = id } }
-        case .promote(let name):
-            return try await request { () throws(MemberError) in
-                try await promote(name, record, seen)
-            }
-        case .recordVoter(let name): return try await recordPromotion(of: name, &record, seen)
-        case .markForRemoval(let name, let departure):
-            try await changeMembers(&record) { $0.update(name) { $0.departure = departure } }
-        case .cancelRemoval(let name): return try await cancelRemoval(of: name, &record, seen)
-        case .remove(let id):
-            return try await request { () throws(MemberError) in
-                try await remove(id, &record, seen)
-            }
-        case .trash(let name): return try await trash(name, &record, seen)
-
-        case .moveLeader(let name):
-            return try await request { () throws(MemberError) in
-                try await moveLeader(to: name, record, seen)
-            }
-        case .compareHashes:
-            return try await request { () throws(MemberError) in
-                try await compareHashes(record, seen)
-            }
-        case .compact:
-            return try await request { () throws(MemberError) in try await compact(record, seen) }
-        case .defragment(let name):
-            return try await request { () throws(MemberError) in
-                try await defragment(name, record, seen)
-            }
-        case .disarm(let alarms):
-            return try await request { () throws(MemberError) in
-                try await disarm(alarms, record, seen)
-            }
-
-        case .enableAuthentication, .updateRootUsers: return try await enableAuthentication(seen)
-        case .disableAuthentication: return try await disableAuthentication(seen)
-
-        case .beginRollout(let target): return try await beginRollout(to: target, &record, seen)
-        case .enableDowngrade(let version):
-            return try await request { () throws(MemberError) in
-                try await changeDowngrade(to: version, record, seen)
-            }
-        case .cancelDowngrade:
-            return try await request { () throws(MemberError) in
-                try await changeDowngrade(to: nil, record, seen)
-            }
-        case .update(let name): return try await updateMember(name, &record)
-        case .reconfigure(let name, let keepsEngine):
-            return try await reconfigure(name, keepsEngine: keepsEngine, &record)
-        case .markUpdated(let name):
-            try await changeMembers(&record) { $0.update(name) { $0.lastGood = nil } }
-        case .rollBack(let name, let why): return try await rollBack(name, because: why, &record)
-        case .haltRollout(let why): try await changeMembers(&record) { $0.rollout?.halted = why }
-        case .finishRollout: return try await finishRollout(&record)
-
-        case .rebuild(let step): return try await run(step, &record, seen)
-        }
-        return .done
-    }
-
-    private func moveData(
-        of name: String,
-        from source: String,
-        to target: String,
-        _ record: ClusterRecord
-    ) async throws(OperatorError) -> Outcome {
-        guard try await memberData.move(name, from: source, to: target, in: record) else {
-            return .unchanged
-        }
-        return .changed(from: memberData.location(of: source), to: memberData.location(of: target))
-    }
-
-    /// Saves a change of the record. `record` keeps its value if the save fails.
-    func change(
-        _ record: inout ClusterRecord,
-        _ body: (inout ClusterRecord) -> Void
-    ) async throws(OperatorError) {
-        var changed = record
-        body(&changed)
-        try await records.save(changed)
-        record = changed
-    }
-
-    /// Saves a change of the record, and then updates the members' copies of it.
-    func changeMembers(
-        _ record: inout ClusterRecord,
-        _ body: (inout ClusterRecord) -> Void
-    ) async throws(OperatorError) {
-        try await change(&record, body)
-        for problem in await storage.updateCopies(of: record) {
-            logger.warning(
-                "cannot update a member's copy of the cluster record",
-                metadata: ["error": "\(problem)"]
-            )
         }
     }
 }

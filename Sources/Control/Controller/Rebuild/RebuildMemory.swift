@@ -29,6 +29,13 @@ final class RebuildMemory: Sendable {
 }
 
 extension Executor {
+    /// The highest revision in the last status; 0 if that is lost.
+    func highestReportedRevision() async -> Int64 {
+        guard let status = try? await records.status() else { return 0 }
+        let revisions: [Int64?] = [status.revision] + status.members.map(\.revision)
+        return revisions.compactMap(\.self).max() ?? 0
+    }
+
     /// Adds what this operator remembers of a seed or a standby.
     package func observeRebuild(_ seen: inout Observation) async {
         seen.staged = memory.staged.withLock { $0 }

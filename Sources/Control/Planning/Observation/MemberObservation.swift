@@ -10,11 +10,11 @@ package struct MemberObservation: Hashable, Sendable {
     package var walEnd: WALEnd?
     package var process: ProcessState
     package var probe: Probe
-    package var exits: ExitHistory
+    package var exits = ExitHistory()
     /// When the current run of failed probes began, on the monotonic clock.
     package var failingSince: Duration?
     /// The number of consecutive failed probes.
-    package var failures: Int
+    package var failures = 0
     /// Since when its port has been reachable without the member responding, on the monotonic
     /// clock. The network is not at fault then, so the member does not respond to clients or peers
     /// either.
@@ -27,7 +27,7 @@ package struct MemberObservation: Hashable, Sendable {
     /// Like `servingSince`, but a period without observations does not move it.
     package var firstServingAt: Duration?
     /// The current process has served, as far as this operator has observed.
-    package var hasServed: Bool
+    package var hasServed = false
     /// Since when it has run without its files, on the monotonic clock.
     package var withoutFilesSince: Duration?
     /// The size of the data directory in bytes, for a joining member that may still be receiving a
@@ -41,11 +41,11 @@ package struct MemberObservation: Hashable, Sendable {
     /// monotonic clock.
     package var loadingAt: Duration?
     /// Consecutive restarts for being unresponsive after which the member has not served.
-    package var failedRestarts: Int
+    package var failedRestarts = 0
     /// When it exited on request, on the monotonic clock; nil if it has served since.
     package var stoppedAt: Duration?
     /// It was asked to stop and has not exited yet.
-    package var isStopping: Bool
+    package var isStopping = false
     /// When it was killed for not stopping in time, on the monotonic clock.
     package var killedAt: Duration?
     /// The name of its node, if that is cordoned or about to be drained.
@@ -55,9 +55,9 @@ package struct MemberObservation: Hashable, Sendable {
     /// False if its host name has not resolved to its current address yet.
     package var isNameResolved = true
     /// The number of WAL syncs in the last five minutes that took over a second.
-    package var slowSyncs: Int
+    package var slowSyncs = 0
     /// How many times this operator has restarted the member.
-    package var restarts: Int
+    package var restarts = 0
 
     package init(
         name: String,
@@ -69,13 +69,6 @@ package struct MemberObservation: Hashable, Sendable {
         self.directory = directory
         self.process = process
         self.probe = probe
-        self.exits = ExitHistory()
-        self.failures = 0
-        self.hasServed = false
-        self.failedRestarts = 0
-        self.isStopping = false
-        self.slowSyncs = 0
-        self.restarts = 0
     }
 
     package var hasFailedRestart: Bool { failedRestarts > 0 }

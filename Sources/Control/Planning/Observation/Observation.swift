@@ -6,12 +6,12 @@ package struct Observation: Hashable, Sendable {
     package var name: ClusterName
     /// The last accepted spec. It is kept when its file disappears or becomes invalid.
     @Shared package var spec: ClusterSpec
-    package var generation: Int64
-    package var record: RecordState
+    package var generation: Int64 = 1
+    package var record: RecordState = .absent
     /// One for each member of the record, ordered by ordinal.
-    package var members: [MemberObservation]
+    package var members: [MemberObservation] = []
     /// Traces of the cluster other than its record: directories, trash, processes.
-    package var leftovers: [String]
+    package var leftovers: [String] = []
     /// Trash that the runtime has kept long enough, oldest first.
     package var expiredTrash: [DiskSpace.Trash] = []
     /// What a restore moved to the trash and has yet to save.
@@ -31,24 +31,24 @@ package struct Observation: Hashable, Sendable {
     /// The URLs at which those unmanaged voters responded.
     package var unmanagedURLs: [EtcdMemberID: String] = [:]
     /// The active alarms, as listed by healthy members.
-    package var alarms: [Alarm]
+    package var alarms: [Alarm] = []
     /// When the newest CORRUPT alarm was first observed, on the monotonic clock.
     package var alarmedAt = Duration.zero
     /// The last two hash comparisons at most, oldest first.
-    package var comparisons: [HashComparison]
+    package var comparisons: [HashComparison] = []
     /// When hashes were last compared, the operator began to watch the cluster, or a member joined.
     package var comparedAt: Duration
     /// What has been done about the current NOSPACE alarm.
-    package var quotaRemediation: QuotaRemediation
+    package var quotaRemediation = QuotaRemediation()
     /// The names of the members that are due for scheduled defragmentation.
-    package var defragmentDue: Set<String>
+    package var defragmentDue: Set<String> = []
     /// When each listed member that is not in the record was first observed, on the monotonic
     /// clock.
-    package var unmanagedSince: [EtcdMemberID: Duration]
+    package var unmanagedSince: [EtcdMemberID: Duration] = [:]
     /// When a majority's data was first known to be lost, on the monotonic clock.
     package var quorumLostSince: Duration?
     /// Leadership losses in the last five minutes, oldest first.
-    package var leaderLosses: [LeaderLoss]
+    package var leaderLosses: [LeaderLoss] = []
     /// When the operator last transferred leadership, on the monotonic clock.
     package var leaderMovedAt: Duration?
     /// The state directory's volume; nil if its free space is unknown.
@@ -57,7 +57,7 @@ package struct Observation: Hashable, Sendable {
     package var disks: [DiskSpace] = []
     /// Since when a quorum has served continuously, on the monotonic clock; nil while none does.
     package var quorumSince: Duration?
-    package var fleet: FleetObservation
+    package var fleet = FleetObservation()
     /// Nil if the spec has no backup store.
     @Shared package var backups: BackupObservation?
     /// Why no backup job can run now. Meanwhile `backups` is stale or empty, and proves nothing.
@@ -106,18 +106,7 @@ package struct Observation: Hashable, Sendable {
     package init(name: ClusterName, spec: ClusterSpec, now: Instant) {
         self.name = name
         self.spec = spec
-        self.generation = 1
-        self.record = .absent
-        self.members = []
-        self.leftovers = []
-        self.alarms = []
-        self.comparisons = []
         self.comparedAt = now.monotonic
-        self.quotaRemediation = QuotaRemediation()
-        self.defragmentDue = []
-        self.unmanagedSince = [:]
-        self.leaderLosses = []
-        self.fleet = FleetObservation()
         self.now = now
     }
 }

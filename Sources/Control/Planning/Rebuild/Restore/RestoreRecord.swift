@@ -67,12 +67,12 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     package var request: String
     /// The path, relative to the cluster's directory. Empty if no restore was requested and there
     /// is no earlier cluster to restore.
-    package var snapshot: String
+    package var snapshot = ""
     /// False for a copied database file, which has no trailing checksum.
-    package var hasHash: Bool
-    package var revision: Int64
+    package var hasHash = true
+    package var revision: Int64 = 0
     /// A human-readable description: a backup's name and store, or a file.
-    package var source: String
+    package var source = ""
     /// The backup's name; nil if the snapshot is not from a backup store.
     package var backup: String?
     /// When the backup was taken; nil if unknown.
@@ -94,10 +94,6 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
         id = wanted.id
         request = wanted.request
         self.tried = tried
-        snapshot = ""
-        hasHash = true
-        revision = 0
-        source = ""
     }
 
     package func answers(_ wanted: ClusterSpec.Restore) -> Bool {

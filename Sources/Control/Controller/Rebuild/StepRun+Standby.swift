@@ -2,19 +2,16 @@ import ClusterAPI
 import Planning
 
 /// The steps of a standby.
-extension Executor {
+extension StepRun {
 
     /// Runs beside reconciles, and changes nothing but the standby's data.
-    func stageStandby(
-        _ fetched: PreparedRestore?,
-        _ record: ClusterRecord
-    ) async throws(OperatorError) -> Outcome {
+    func stageStandby(_ fetched: PreparedRestore?) async throws(OperatorError) -> Outcome {
         let member = record.members[0].name
         let update = fetched?.standby
         let point: StandbyPoint?
         do throws(OperatorError) {
             if update?.isSnapshot == true { try await memberData.stamp(member, in: record) }
-            point = try await standbyData.stage(fetched, for: member, in: record)
+            point = try await executor.standbyData.stage(fetched, for: member, in: record)
         } catch {
             memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error
@@ -34,15 +31,11 @@ extension Executor {
         return .changed(from: fetched.source, to: "\(member), at revision \(fetched.revision)")
     }
 
-    func promoteStandby(
-        caveat: String?,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+    func promoteStandby(caveat: String?) async throws(OperatorError) -> Outcome {
         guard record.isStandby else { return .unchanged }
         // An earlier attempt may have built the data, for the address that the member has now.
         let isBuilt = seen.members.first?.directory == .intact
-        var next = try await configured(record, seen, confirmsPlacement: !isBuilt)
+        var next = try await configured(confirmsPlacement: !isBuilt)
         if !isBuilt {
             guard let point = seen.staged?.point else { return .notYet("the standby has no data") }
             let now = clocks.wallNow()
@@ -54,9 +47,9 @@ extension Executor {
             )
             try await records.save(next)
             record = next
-            try await buildPromotedMember(from: point, record)
+            try await buildPromotedMember(from: point)
         }
-        try await changeMembers(&record) { promoted in
+        try await changeMembers { promoted in
             promoted = next
             promoted.finishPromotion()
         }
@@ -65,13 +58,10 @@ extension Executor {
         return .changed(from: source, to: "cluster \(record.clusterID)")
     }
 
-    private func buildPromotedMember(
-        from point: StandbyPoint,
-        _ record: ClusterRecord
-    ) async throws(OperatorError) {
+    private func buildPromotedMember(from point: StandbyPoint) async throws(OperatorError) {
         do throws(OperatorError) {
-            try await saveRootUsers(of: record)
-            try await standbyData.promote(point, in: record)
+            try await saveRootUsers()
+            try await executor.standbyData.promote(point, in: record)
         } catch {
             memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error

@@ -3,21 +3,18 @@ import Planning
 import Synchronization
 
 /// The steps that build the first member of a new cluster.
-extension Executor {
+extension StepRun {
     /// The revisions that the old cluster may use between the build and the switch.
     private static let revisionHeadroom: Int64 = 100_000_000
 
     /// Runs beside reconciles, and changes nothing but the reserved seed's data.
-    func prepareSeed(
-        from restore: PreparedRestore,
-        like model: String,
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+    func prepareSeed(from restore: PreparedRestore, like model: String) async throws(OperatorError)
+        -> Outcome
+    {
         guard let name = record.reservedSeedName else { return .unchanged }
         let last = memory.seed.withLock { $0?.build }
         do throws(OperatorError) {
-            let token = record.successorToken(nonce: newUID())
+            let token = record.successorToken(nonce: executor.newUID())
             guard let seed = record.successor(like: model, token: token)?.members.first else {
                 throw OperatorError(.state, "\(model) has no configuration", at: storage.location)
             }
@@ -26,9 +23,9 @@ extension Executor {
                 throw OperatorError(.process, what, at: memberData.location(of: name))
             }
             let probed = seen.members.compactMap(\.probe.revision).max() ?? 0
-            let reached = max(probed, await highestReportedRevision())
+            let reached = max(probed, await executor.highestReportedRevision())
             let snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
-            let accounts = try await saveRootUsers(of: record)
+            let accounts = try await saveRootUsers()
             try await seedBuilder.seed(seed, from: snapshot, token: token, in: record)
             let revision = snapshot.revision + snapshot.bump
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
@@ -48,33 +45,30 @@ extension Executor {
 
     /// Saves the passwords that a seed's data is about to get.
     @discardableResult
-    func saveRootUsers(of record: ClusterRecord) async throws(OperatorError) -> [Account] {
+    func saveRootUsers() async throws(OperatorError) -> [Account] {
         guard record.accepted.spec.auth.enabled == true else { return [] }
-        guard let passwords else { throw OperatorError.authUnsupported }
+        guard let passwords = executor.passwords else { throw OperatorError.authUnsupported }
         return try await passwords.save(for: record.accepted.spec.auth)
     }
 
-    func releaseSeed(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+    func releaseSeed() async throws(OperatorError) -> Outcome {
         guard let name = record.reservedSeedName else { return .unchanged }
         memory.forgetSeed()
         guard try await seedBuilder.releaseSeed(name) else {
             return .notYet("a process that was building \(name) has not exited yet")
         }
-        try await changeMembers(&record) { $0.reservedSeed = nil }
+        try await changeMembers { $0.reservedSeed = nil }
         return .done
     }
 
-    func makeRoom(of names: [String], _ record: inout ClusterRecord) async throws(OperatorError) {
+    func makeRoom(of names: [String]) async throws(OperatorError) {
         try await salvager.evacuate(names, in: record)
         let room = Recovery.Room(members: names, at: clocks.wallNow())
-        try await changeMembers(&record) { $0.recovery?.room = room }
+        try await changeMembers { $0.recovery?.room = room }
     }
 
-    func buildSeed(
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
-        let reported = await highestReportedRevision()
+    func buildSeed() async throws(OperatorError) -> Outcome {
+        let reported = await executor.highestReportedRevision()
         guard let source = record.recovery?.source,
             let snapshot = record.recovery?.seedSnapshot(reportedRevision: reported),
             let seed = record.successor(from: source)?.members.first
@@ -82,28 +76,21 @@ extension Executor {
             let what = "the recovery has no snapshot to start from"
             throw OperatorError(.state, what, at: storage.location)
         }
-        try await saveRootUsers(of: record)
+        try await saveRootUsers()
         guard try await clearSeed(seed.name) else {
             return .notYet("a process from the previous attempt has not exited yet")
         }
-        try await build(seed, from: snapshot, token: source.token, &record)
-        return try await switchToSeed(at: snapshot.revision + snapshot.bump, &record, seen)
+        try await build(seed, from: snapshot, token: source.token)
+        return try await switchToSeed(at: snapshot.revision + snapshot.bump)
     }
 
-    func usePreparedSeed(
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+    func usePreparedSeed() async throws(OperatorError) -> Outcome {
         guard let built = seen.seedBuild?.contents else { return .unchanged }
-        return try await switchToSeed(at: built.revision, &record, seen)
+        return try await switchToSeed(at: built.revision)
     }
 
     /// Records the new cluster, whose only member is the seed.
-    private func switchToSeed(
-        at revision: Int64,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+    private func switchToSeed(at revision: Int64) async throws(OperatorError) -> Outcome {
         guard let recovery = record.recovery, let source = recovery.source,
             var next = record.successor(from: source)
         else { return .unchanged }
@@ -119,7 +106,7 @@ extension Executor {
             next.lastDataLoss = loss
         }
         let before = record.clusterID
-        try await changeMembers(&record) { $0 = next }
+        try await changeMembers { $0 = next }
         memory.forgetSeed()
         await placement.reserve(record)
         let caveats =
@@ -137,8 +124,7 @@ extension Executor {
     private func build(
         _ seed: ClusterRecord.Member,
         from snapshot: Recovery.Salvaged,
-        token: String,
-        _ record: inout ClusterRecord
+        token: String
     ) async throws(OperatorError) {
         do throws(OperatorError) {
             try await seedBuilder.seed(seed, from: snapshot, token: token, in: record)
@@ -148,7 +134,7 @@ extension Executor {
                 !Task.isCancelled
             {
                 let failure = Recovery.Failure(message: error.what, isDamage: isDamage)
-                try await changeMembers(&record) { $0.countFailedBuild(failure) }
+                try await changeMembers { $0.countFailedBuild(failure) }
             }
             throw error
         }
@@ -156,7 +142,7 @@ extension Executor {
 
     /// Deletes the data of a seed whose name the next member would get. False while a process uses
     /// it. A reserved seed may be out of reach, which must not keep the old members from returning.
-    func clearUnreservedSeed(_ record: ClusterRecord) async throws(OperatorError) -> Bool {
+    func clearUnreservedSeed() async throws(OperatorError) -> Bool {
         guard record.reservedSeed == nil, let source = record.recovery?.source,
             let seed = record.seed(of: source)?.member, record.member(seed.name) == nil
         else { return true }

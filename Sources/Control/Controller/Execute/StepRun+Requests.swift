@@ -1,7 +1,7 @@
 import Planning
 
 /// What the steps that send requests to members have in common.
-extension Executor {
+extension StepRun {
     /// A member list that a quorum confirmed, and the URL of the member that returned it.
     struct Confirmed {
         let list: MemberList
@@ -9,13 +9,23 @@ extension Executor {
     }
 
     /// Runs a step that consists of requests to members.
-    func request(
-        _ body: () async throws(MemberError) -> Outcome
-    ) async throws(OperatorError) -> Outcome {
+    func request(_ step: Step) async throws(OperatorError) -> Outcome {
         do throws(MemberError) {
-            return try await body()
+            switch step {
+            case .addLearner(let name): return try await addLearner(name)
+            case .promote(let name): return try await promote(name)
+            case .remove(let id): return try await remove(id)
+            case .moveLeader(let name): return try await moveLeader(to: name)
+            case .compareHashes: return try await compareHashes()
+            case .compact: return try await compact()
+            case .defragment(let name): return try await defragment(name)
+            case .disarm(let alarms): return try await disarm(alarms)
+            case .enableDowngrade(let version): return try await changeDowngrade(to: version)
+            case .cancelDowngrade: return try await changeDowngrade(to: nil)
+            default: fatalError("\(step) is not a request")
+            }
         } catch {
-            return try Executor.outcome(of: error)
+            return try Self.outcome(of: error)
         }
     }
 
@@ -40,12 +50,7 @@ extension Executor {
     ///
     /// - Parameter votes: Whether the member must be a voter.
     /// - Returns: Nil on success; otherwise the outcome of the calling step.
-    func commitBarrier(
-        for name: String,
-        votes: Bool,
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome? {
+    func commitBarrier(for name: String, votes: Bool) async throws(OperatorError) -> Outcome? {
         // A member that is recorded as a learner may have been promoted since.
         guard let member = record.member(name), let id = member.id else { return nil }
         let voters =
@@ -54,7 +59,7 @@ extension Executor {
             : seen.healthyVoters(record).filter { $0.id != id }
         do throws(MemberError) {
             func check() async throws(MemberError) -> String {
-                let now = try await confirmed(record, by: voters)
+                let now = try await confirmed(by: voters)
                 guard now.list.entry(id).map({ !$0.isLearner }) ?? false == votes else {
                     throw MemberError(.refused, "the membership of \(name) changed during the step")
                 }
@@ -65,15 +70,12 @@ extension Executor {
             _ = try await check()
             return nil
         } catch {
-            return try Executor.outcome(of: error)
+            return try Self.outcome(of: error)
         }
     }
 
     /// Reads the member list from the first of these voters that responds for this cluster.
-    func confirmed(
-        _ record: ClusterRecord,
-        by voters: [ClusterRecord.Member]
-    ) async throws(MemberError) -> Confirmed {
+    func confirmed(by voters: [ClusterRecord.Member]) async throws(MemberError) -> Confirmed {
         var last = MemberError(.notYet, "no healthy member to send the request to")
         for member in voters {
             let url = member.clientURL

@@ -3,29 +3,22 @@ import Planning
 
 /// Steps that add and remove members. A request is sent only after a quorum has confirmed the
 /// cluster id and a member list that still allows it.
-extension Executor {
-    func allocateMember(
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) {
+extension StepRun {
+    func allocateMember() async throws(OperatorError) {
         let view = ClusterView(record, seen)
         let (spec, tls) = (view.specForNewMembers, view.securesNewPeers)
         let slot = try await placement.placeNewMember(of: record, in: spec.network)
         // The disk of the member that is being replaced may be gone for good.
         let missing = await storage.missingDisks(of: spec)
         let disk = record.nextDisk(of: spec, without: missing)
-        try await changeMembers(&record) { $0.allocateMember(in: slot, on: disk, peerTLS: tls) }
+        try await changeMembers { $0.allocateMember(in: slot, on: disk, peerTLS: tls) }
         await placement.reserve(record)
     }
 
-    func addLearner(
-        _ name: String,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
+    func addLearner(_ name: String) async throws(MemberError) -> Outcome {
         guard let member = record.member(name), member.id == nil else { return .unchanged }
         let url = member.peerURL
-        let now = try await confirmed(record, by: seen.healthyVoters(record))
+        let now = try await confirmed(by: seen.healthyVoters(record))
         guard now.list.entry(listeningOn: url) == nil else {
             throw MemberError(
                 .notYet,
@@ -34,7 +27,7 @@ extension Executor {
         }
         let id = try await members.addLearner(peerURL: url, through: now.url)
         do throws(OperatorError) {
-            try await changeMembers(&record) { $0.update(name) { $0.id = id } }
+            try await changeMembers { $0.update(name) { $0.id = id } }
         } catch {
             // The next reconcile recognizes the learner by its peer URL.
             throw MemberError(
@@ -45,12 +38,8 @@ extension Executor {
         return .changed(from: now.list.summary, to: "\(id) added as a learner")
     }
 
-    func promote(
-        _ name: String,
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
-        let now = try await confirmed(record, by: seen.healthyVoters(record))
+    func promote(_ name: String) async throws(MemberError) -> Outcome {
+        let now = try await confirmed(by: seen.healthyVoters(record))
         guard let entry = now.list.entry(record.member(name)?.id) else {
             throw MemberError(
                 .refused,
@@ -62,44 +51,29 @@ extension Executor {
         return .changed(from: now.list.summary, to: "\(entry.id) promoted to voter")
     }
 
-    func recordPromotion(
-        of name: String,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
-        if let outcome = try await commitBarrier(for: name, votes: true, record, seen) {
+    func recordPromotion(of name: String) async throws(OperatorError) -> Outcome {
+        if let outcome = try await commitBarrier(for: name, votes: true) {
             return outcome
         }
-        try await changeMembers(&record) { $0.update(name) { $0.isVoter = true } }
+        try await changeMembers { $0.update(name) { $0.isVoter = true } }
         return .found(.admitted)
     }
 
-    func cancelRemoval(
-        of name: String,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+    func cancelRemoval(of name: String) async throws(OperatorError) -> Outcome {
         // A voter's removal may have been requested, and the response lost.
         if record.member(name)?.isVoter == true,
-            let outcome = try await commitBarrier(for: name, votes: true, record, seen)
+            let outcome = try await commitBarrier(for: name, votes: true)
         {
             return outcome
         }
-        try await changeMembers(&record) { $0.update(name) { $0.departure = nil } }
+        try await changeMembers { $0.update(name) { $0.departure = nil } }
         return .done
     }
 
-    func remove(
-        _ id: EtcdMemberID,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
-        let now = try await confirmed(
-            record,
-            by: seen.healthyVoters(record).filter { $0.id != id }
-        )
+    func remove(_ id: EtcdMemberID) async throws(MemberError) -> Outcome {
+        let now = try await confirmed(by: seen.healthyVoters(record).filter { $0.id != id })
         guard let entry = now.list.entry(id) else {
-            try await recordRemoval(of: id, &record)
+            try await recordRemoval(of: id)
             return .unchanged
         }
         guard VoterSet(now.list, seen).canRemove(id) else {
@@ -111,10 +85,10 @@ extension Executor {
         do throws(MemberError) {
             try await members.remove(id, through: now.url)
         } catch  where error.kind == .notFound {
-            try await recordRemoval(of: id, &record)
+            try await recordRemoval(of: id)
             return .unchanged
         }
-        try await recordRemoval(of: id, &record)
+        try await recordRemoval(of: id)
         // Commit one more entry, so that the remaining voters persist the removal's commit index
         // (see `commitBarrier`). If this fails, the step `trash` does it.
         try? await members.settle(through: now.url)
@@ -122,15 +96,12 @@ extension Executor {
     }
 
     /// From now on the member does not count toward a quorum.
-    private func recordRemoval(
-        of id: EtcdMemberID,
-        _ record: inout ClusterRecord
-    ) async throws(MemberError) {
+    private func recordRemoval(of id: EtcdMemberID) async throws(MemberError) {
         guard let name = record.members.first(where: { $0.id == id && $0.departure != nil })?.name
         else { return }
         do throws(OperatorError) {
             let when = clocks.wallNow()
-            try await changeMembers(&record) { record in
+            try await changeMembers { record in
                 record.update(name) {
                     if $0.departure?.unlistedAt == nil { $0.departure?.unlistedAt = when }
                 }
@@ -143,18 +114,14 @@ extension Executor {
         }
     }
 
-    func trash(
-        _ name: String,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+    func trash(_ name: String) async throws(OperatorError) -> Outcome {
         // Report data that is in use before sending any request.
         try await memberData.checkMovable(name)
-        if let outcome = try await commitBarrier(for: name, votes: false, record, seen) {
+        if let outcome = try await commitBarrier(for: name, votes: false) {
             return outcome
         }
         let place = try await volumeTrash.moveToTrash(name, in: record)
-        try await changeMembers(&record) { $0.forget(name) }
+        try await changeMembers { $0.forget(name) }
         await placement.reserve(record)
         guard let place else { return .done }
         return .changed(from: memberData.location(of: name), to: place)

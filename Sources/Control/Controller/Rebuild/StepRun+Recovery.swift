@@ -2,32 +2,25 @@ import ClusterAPI
 import Planning
 
 /// The steps of a recovery or restore. Each saves the record last, which makes the next one due.
-extension Executor {
-    func beginRecovery(
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) {
+extension StepRun {
+    func beginRecovery() async throws(OperatorError) {
         let names = seen.members.filter(\.hasLostData).map(\.name).joined(separator: ", ")
         let what = names.isEmpty ? "a voter is missing" : "the data of \(names) is lost"
         let why = "\(what), and the remaining members cannot form a quorum"
         let recovery = Recovery(why: why, at: clocks.wallNow())
         let voters = ClusterView(record, seen).presumedVoters.map(\.name)
-        try await changeMembers(&record) { $0.beginRecovery(recovery, voters: voters) }
+        try await changeMembers { $0.beginRecovery(recovery, voters: voters) }
     }
 
     /// Records the restore before any member is stopped, so that it never runs twice (safety
     /// rule 1).
-    func beginRestore(
-        _ prepared: PreparedRestore,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) {
+    func beginRestore(_ prepared: PreparedRestore) async throws(OperatorError) {
         let now = clocks.wallNow()
         // `saved(before:)` finds the survivor's safety backup by this time.
         let entry = RestoreRecord(prepared, begun: record.recovery?.at ?? now)
         if record.recovery != nil {
             // The backup replaces the survivor's data in the running recovery (safety rule 4).
-            try await changeMembers(&record) { record in
+            try await changeMembers { record in
                 record.restores = (record.restores ?? []) + [entry]
                 record.recovery?.restore = prepared
             }
@@ -36,35 +29,30 @@ extension Executor {
         var recovery = Recovery(why: "restoring \(prepared.source) (id \(prepared.id))", at: now)
         recovery.restore = prepared
         if record.phase == .planned {
-            // Work on a copy: a restore that cannot begin must not be recorded.
-            var next = record
-            if let past = prepared.past { next.inherit(past, at: now) }
-            next.restores = (next.restores ?? []).filter { $0.id != prepared.id } + [entry]
-            try await begin(&next, seen, with: recovery)
-            record = next
-            return
+            // In one save, because a restore that cannot begin must not be recorded.
+            return try await begin(with: recovery) { next in
+                if let past = prepared.past { next.inherit(past, at: now) }
+                next.restores = (next.restores ?? []).filter { $0.id != prepared.id } + [entry]
+            }
         }
         recovery.deferred = DeferredSalvage(for: prepared, seen)
         let voters = ClusterView(record, seen).presumedVoters.map(\.name)
-        try await changeMembers(&record) { record in
+        try await changeMembers { record in
             record.restores = (record.restores ?? []) + [entry]
             record.beginRecovery(recovery, voters: voters)
         }
     }
 
-    func cancelRecovery(
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+    func cancelRecovery() async throws(OperatorError) -> Outcome {
         let busy = Outcome.notYet("a recovery process has not exited yet")
-        guard try await clearUnreservedSeed(record) else { return busy }
+        guard try await clearUnreservedSeed() else { return busy }
         // If this step is interrupted, the recovery may go on, and must not count on its survivor.
         if record.recovery?.salvaged != nil || record.recovery?.deferred != nil {
-            try await changeMembers(&record) { $0.abandonSurvivor() }
+            try await changeMembers { $0.abandonSurvivor() }
         }
         guard try await salvager.clearRecoveryWork() else { return busy }
         let restore = record.recovery?.restore?.id
-        try await changeMembers(&record) { record in
+        try await changeMembers { record in
             if seen.seedAbsence != nil { record.reservedSeed?.stoppedFor = restore }
             record.cancelRecovery()
         }
@@ -75,18 +63,14 @@ extension Executor {
     /// rules 3 and 12).
     ///
     /// - Parameter name: Nil if no member has data.
-    func chooseSurvivor(
-        _ name: String?,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
-        if let change = try await confirmAtRest(record, seen) { return change }
+    func chooseSurvivor(_ name: String?) async throws(OperatorError) -> Outcome {
+        if let change = try await confirmAtRest() { return change }
         guard let name else {
             guard record.recovery?.restore != nil else {
                 return .notYet("no surviving member is left")
             }
-            try await changeMembers(&record) { record in
-                record.buildWithoutSurvivor(nonce: newUID())
+            try await changeMembers { record in
+                record.buildWithoutSurvivor(nonce: executor.newUID())
                 record.takeIdentity(of: seen.seedBuild)
             }
             return .changed(from: "no member has any data", to: "no safety backup is needed")
@@ -94,8 +78,8 @@ extension Executor {
         guard let end = seen.member(name)?.walEnd else {
             return .notYet("\(name)'s WAL has not been read yet")
         }
-        try await changeMembers(&record) { record in
-            record.chooseSurvivor(name, walEnd: end, nonce: newUID())
+        try await changeMembers { record in
+            record.chooseSurvivor(name, walEnd: end, nonce: executor.newUID())
             record.deferSalvageIfPossible(seen)
             record.takeIdentity(of: seen.seedBuild)
         }
@@ -107,23 +91,17 @@ extension Executor {
         )
     }
 
-    func deferSalvage(
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
-        if let change = try await confirmAtRest(record, seen) { return change }
-        try await changeMembers(&record) { record in
-            record.deferSalvage(nonce: newUID())
+    func deferSalvage() async throws(OperatorError) -> Outcome {
+        if let change = try await confirmAtRest() { return change }
+        try await changeMembers { record in
+            record.deferSalvage(nonce: executor.newUID())
             record.takeIdentity(of: seen.seedBuild)
         }
         return .done
     }
 
     /// Nil if every member's data is as observed, and unused.
-    private func confirmAtRest(
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome? {
+    private func confirmAtRest() async throws(OperatorError) -> Outcome? {
         for member in seen.members {
             let state = await volumes.state(of: member.name, in: record)
             guard state == member.directory else {
@@ -135,7 +113,7 @@ extension Executor {
         return nil
     }
 
-    func salvage(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+    func salvage() async throws(OperatorError) -> Outcome {
         guard let source = record.recovery?.source, let member = record.member(source.survivor)
         else {
             throw OperatorError(.state, "no surviving member was selected", at: storage.location)
@@ -150,7 +128,7 @@ extension Executor {
         try await salvager.checkSpaceToSalvage(name)
         var etcd: String?
         if let launch = member.launch, !launch.isEmbedded {
-            etcd = try await binary(for: name, launch, record).reference
+            etcd = try await binary(for: name, launch).reference
         }
         let snapshot: Recovery.Salvaged
         do throws(OperatorError) {
@@ -159,7 +137,7 @@ extension Executor {
             // A tool that was killed because the operator is exiting says nothing about the data.
             if error.code == .process, !Task.isCancelled {
                 let failure = Recovery.Failure(message: error.what, isDamage: false)
-                try await changeMembers(&record) { $0.countFailedSalvage(failure) }
+                try await changeMembers { $0.countFailedSalvage(failure) }
             }
             guard error.code == .damaged else { throw error }
             try await memberData.markDamaged(
@@ -168,8 +146,8 @@ extension Executor {
             )
             return .notYet("\(name)'s data is damaged: \(error)")
         }
-        let reported = await highestReportedRevision()
-        try await changeMembers(&record) {
+        let reported = await executor.highestReportedRevision()
+        try await changeMembers {
             $0.finishSalvage(snapshot, reportedRevision: reported, at: clocks.wallNow())
         }
         // Lost writes are reported (safety rule 7).
@@ -184,30 +162,26 @@ extension Executor {
     }
 
     /// - Parameter damage: Marks the survivor's data as damaged, so that it is not chosen again.
-    func abandonSurvivor(
-        damage: String?,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+    func abandonSurvivor(damage: String?) async throws(OperatorError) -> Outcome {
         guard let name = record.recovery?.source?.survivor else { return .unchanged }
         // Without a source, a cancellation would not find a half-built seed.
         if record.recovery?.deferred != nil {
-            guard try await clearUnreservedSeed(record) else {
+            guard try await clearUnreservedSeed() else {
                 return .notYet("a recovery process has not exited yet")
             }
         }
         if let damage { try await memberData.markDamaged(name, because: damage) }
-        try await changeMembers(&record) { $0.abandonSurvivor() }
+        try await changeMembers { $0.abandonSurvivor() }
         let state = seen.member(name)?.directory ?? .gone
         let why = damage ?? "its directory has changed (\(state))"
         return .changed(from: name, to: "another surviving member; \(why)")
     }
 
-    func skipSalvage(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+    func skipSalvage() async throws(OperatorError) -> Outcome {
         guard let recovery = record.recovery, recovery.phase == .salvaging else {
             return .unchanged
         }
-        try await changeMembers(&record) { $0.skipSalvage() }
+        try await changeMembers { $0.skipSalvage() }
         return .changed(
             from: recovery.source?.survivor ?? "",
             to: "no snapshot; its directory will be moved to the trash unchanged"
@@ -215,11 +189,11 @@ extension Executor {
         )
     }
 
-    func dropRestore(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+    func dropRestore() async throws(OperatorError) -> Outcome {
         guard let recovery = record.recovery, let restore = recovery.restore,
             let salvaged = recovery.salvaged
         else { return .unchanged }
-        try await changeMembers(&record) { $0.dropRestore() }
+        try await changeMembers { $0.dropRestore() }
         return .changed(
             from: restore.source,
             to: "the surviving member's data, up to revision \(salvaged.revision)"
@@ -227,7 +201,7 @@ extension Executor {
         )
     }
 
-    func retireOld(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+    func retireOld() async throws(OperatorError) -> Outcome {
         guard let recovery = record.recovery else { return .unchanged }
         try await volumeTrash.retireOldMembers(of: record)
         // The salvaged snapshot is among the recovery's work, which is deleted next.
@@ -239,17 +213,11 @@ extension Executor {
         if recovery.deferred == nil {
             try await seedBuilder.clearFetchedSnapshot(of: recovery.restore)
         }
-        try await changeMembers(&record) { $0.finishRecovery() }
+        try await changeMembers { $0.finishRecovery() }
         await placement.reserve(record)
         return .done
     }
 
-    /// The highest revision in the last status; 0 if that is lost.
-    func highestReportedRevision() async -> Int64 {
-        guard let status = try? await records.status() else { return 0 }
-        let revisions: [Int64?] = [status.revision] + status.members.map(\.revision)
-        return revisions.compactMap(\.self).max() ?? 0
-    }
 }
 
 extension Recovery {

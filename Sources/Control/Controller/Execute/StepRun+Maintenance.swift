@@ -1,16 +1,12 @@
 import Planning
 
 /// Requests that leave the membership as it is.
-extension Executor {
-    func moveLeader(
-        to name: String,
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
+extension StepRun {
+    func moveLeader(to name: String) async throws(MemberError) -> Outcome {
         guard let old = record.members.first(where: { $0.id != nil && $0.id == seen.leaderID }),
             let id = record.member(name)?.id
         else { throw MemberError(.notYet, "no known leader") }
-        let list = try await confirmed(record, by: seen.healthyVoters(record)).list
+        let list = try await confirmed(by: seen.healthyVoters(record)).list
         guard let entry = list.entry(id), !entry.isLearner else {
             throw MemberError(.refused, "cannot transfer leadership: \(name) is not a voter")
         }
@@ -19,10 +15,7 @@ extension Executor {
     }
 
     /// Compares the voters' data at the newest revision that most of them have.
-    func compareHashes(
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
+    func compareHashes() async throws(MemberError) -> Outcome {
         let voters = seen.serving.filter { !$0.probe.isLearner }
         let revisions = voters.compactMap(\.probe.revision)
         guard let revision = HashComparison.revision(among: revisions), revision > 0,
@@ -48,11 +41,8 @@ extension Executor {
         return .found(.compared(found))
     }
 
-    func compact(
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
-        let now = try await confirmed(record, by: seen.healthyVoters(record))
+    func compact() async throws(MemberError) -> Outcome {
+        let now = try await confirmed(by: seen.healthyVoters(record))
         guard let revision = seen.serving.compactMap(\.probe.revision).max() else {
             throw MemberError(.notYet, "no member has reported its revision")
         }
@@ -64,23 +54,15 @@ extension Executor {
         return .found(.compacted)
     }
 
-    func defragment(
-        _ name: String,
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
+    func defragment(_ name: String) async throws(MemberError) -> Outcome {
         guard let member = record.member(name) else { return .unchanged }
-        _ = try await confirmed(record, by: seen.healthyVoters(record))
+        _ = try await confirmed(by: seen.healthyVoters(record))
         try await members.defragment(member.clientURL)
         return .found(.defragmented(name))
     }
 
-    func disarm(
-        _ alarms: [Alarm],
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
-        let now = try await confirmed(record, by: seen.healthyVoters(record))
+    func disarm(_ alarms: [Alarm]) async throws(MemberError) -> Outcome {
+        let now = try await confirmed(by: seen.healthyVoters(record))
         for alarm in alarms { try await members.disarm(alarm, through: now.url) }
         return .found(.disarmed)
     }

@@ -2,18 +2,13 @@ import ClusterAPI
 import Planning
 
 /// Steps that start and stop members.
-extension Executor {
-    func start(
-        _ name: String,
-        _ state: InitialState,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
+extension StepRun {
+    func start(_ name: String, _ state: InitialState) async throws(OperatorError) -> Outcome {
         let process = await runtime.observe(name)
         if case .running = process.state { return .unchanged }
         let joins = record.member(name).map { !$0.isVoter && !$0.launched } ?? false
         let recorded = record.member(name)?.launch
-        if joins, let notYet = try await prepareJoin(name, &record, seen) { return notYet }
+        if joins, let notYet = try await prepareJoin(name) { return notYet }
         guard let member = record.member(name), let launch = member.next ?? member.launch else {
             let what = "cannot start \(name): no recorded configuration"
             throw OperatorError(.state, what, at: storage.location)
@@ -36,29 +31,29 @@ extension Executor {
                 at: memberData.location(of: name)
             )
         }
-        if let pending = try await provide(for: member, launch, record) {
+        if let pending = try await provide(for: member, launch) {
             // The runtime prepares the member's place from the saved configuration.
-            if member.launch != recorded { try await changeMembers(&record) { _ in } }
+            if member.launch != recorded { try await changeMembers { _ in } }
             return .notYet(pending)
         }
         try await memberData.stamp(name, in: record)
-        let executable = try await binary(for: name, launch, record)
+        let executable = try await binary(for: name, launch)
         if found == .intact, !launch.isEmbedded {
             try await memberData.verifyWAL(of: name, binary: executable.reference, in: record)
         }
         if let pinned = executable.replacement?.pinned {
-            try await changeMembers(&record) {
+            try await changeMembers {
                 $0.replaceBinary(launch.sha256, with: pinned, of: name)
             }
         }
         if member.next != nil {
-            try await changeMembers(&record) { $0.update(name) { $0.takeNextLaunch() } }
+            try await changeMembers { $0.update(name) { $0.takeNextLaunch() } }
         }
         // `prepareJoin` set the configuration in memory only: this saves it and updates the copies.
-        if joins { try await changeMembers(&record) { _ in } }
+        if joins { try await changeMembers { _ in } }
         // From here on data may exist, so a crash before the start looks like lost data.
         if joins || state == .new {
-            try await change(&record) { $0.update(name) { $0.launched = true } }
+            try await change { $0.update(name) { $0.launched = true } }
         }
         let started = try await runtime.start(
             member,
@@ -71,28 +66,26 @@ extension Executor {
     }
 
     /// Makes ready what a start needs. Returns what it has to wait for; nil if it can go ahead.
-    private func provide(
-        for member: ClusterRecord.Member,
-        _ launch: LaunchRecord,
-        _ record: ClusterRecord
-    ) async throws(OperatorError) -> String? {
+    private func provide(for member: ClusterRecord.Member, _ launch: LaunchRecord)
+        async throws(OperatorError) -> String?
+    {
         if let pending = try await runtime.provide(for: member) { return pending }
-        guard launch.tls != nil, let certificates else { return nil }
-        return try await certificates.provide(for: member, in: record, at: clocks.wallNow())
+        guard launch.tls != nil, let certificates = executor.certificates else { return nil }
+        return try await certificates.provide(
+            for: member,
+            in: record,
+            at: clocks.wallNow()
+        )
     }
 
     /// Configures a new learner with the current member list.
     ///
     /// - Returns: Why it cannot start yet; nil if it can.
-    private func prepareJoin(
-        _ name: String,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome? {
+    private func prepareJoin(_ name: String) async throws(OperatorError) -> Outcome? {
         guard let member = record.member(name) else { return nil }
         let list: MemberList
         do throws(MemberError) {
-            list = try await confirmed(record, by: seen.healthyVoters(record)).list
+            list = try await confirmed(by: seen.healthyVoters(record)).list
         } catch  where error.kind == .notYet {
             return .notYet(error.description)
         } catch {
@@ -102,7 +95,7 @@ extension Executor {
             return .notYet("\(name) is not in the member list")
         }
         let view = ClusterView(record, seen)
-        let pinned = try view.joinsWithRollout ? rolloutBinary(record) : appliedBinary(record)
+        let pinned = try view.joinsWithRollout ? rolloutBinary() : appliedBinary()
         let spec = view.specForNewMembers
         let launch = LaunchRecord(
             program: pinned.program,
@@ -115,13 +108,10 @@ extension Executor {
         return nil
     }
 
-    func resetFailedStart(
-        of name: String,
-        _ record: inout ClusterRecord
-    ) async throws(OperatorError) -> Outcome {
+    func resetFailedStart(of name: String) async throws(OperatorError) -> Outcome {
         guard await volumes.state(of: name, in: record) == .empty else { return .unchanged }
         try await memberData.checkUnused(name)
-        try await change(&record) { $0.update(name) { $0.launched = false } }
+        try await change { $0.update(name) { $0.launched = false } }
         return .done
     }
 

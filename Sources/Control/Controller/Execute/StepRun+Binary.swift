@@ -1,7 +1,7 @@
 import ClusterAPI
 import Planning
 
-extension Executor {
+extension StepRun {
     /// The binary to run on a member's data.
     struct MemberBinary {
         /// As `ProgramStore` returned it.
@@ -18,11 +18,9 @@ extension Executor {
 
     /// The pinned binary of a member configuration. If that is lost, the installed binary is pinned
     /// instead, provided that a rollout to it would be accepted.
-    func binary(
-        for name: String,
-        _ launch: LaunchRecord,
-        _ record: ClusterRecord
-    ) async throws(OperatorError) -> MemberBinary {
+    func binary(for name: String, _ launch: LaunchRecord) async throws(OperatorError)
+        -> MemberBinary
+    {
         let lost: OperatorError
         do throws(OperatorError) {
             return MemberBinary(reference: try programs.path(of: launch, in: record))

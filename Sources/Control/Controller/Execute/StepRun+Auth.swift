@@ -3,10 +3,10 @@ import Planning
 
 /// The steps of managed authentication. Each checks again which logins work, so it continues
 /// wherever an earlier attempt ended.
-extension Executor {
+extension StepRun {
     /// Gives the managed users their passwords and the root role, then enables authentication.
-    func enableAuthentication(_ seen: Observation) async throws(OperatorError) -> Outcome {
-        let (passwords, url, logins) = try await logIn(seen)
+    func enableAuthentication() async throws(OperatorError) -> Outcome {
+        let (passwords, url, logins) = try await logIn()
         // Only now that they can be set: new passwords would hide the loss of the old ones.
         let accounts = try await passwords.save(for: seen.spec.auth)
         let outdated = accounts.filter(logins.needsUpdate)
@@ -23,18 +23,18 @@ extension Executor {
     }
 
     /// Users, roles and the saved passwords are kept.
-    func disableAuthentication(_ seen: Observation) async throws(OperatorError) -> Outcome {
-        let (_, url, logins) = try await logIn(seen)
+    func disableAuthentication() async throws(OperatorError) -> Outcome {
+        let (_, url, logins) = try await logIn()
         guard logins.isEnabled else { return .unchanged }
         try await send(.disable, as: logins.accepted.first, to: url)
         return .done
     }
 
     /// Throws unless authentication is off, or some known account has the root role.
-    private func logIn(
-        _ seen: Observation
-    ) async throws(OperatorError) -> (passwords: any Passwords, url: String, logins: Logins) {
-        guard let passwords else { throw OperatorError.authUnsupported }
+    private func logIn() async throws(OperatorError) -> (
+        passwords: any Passwords, url: String, logins: Logins
+    ) {
+        guard let passwords = executor.passwords else { throw OperatorError.authUnsupported }
         guard let url = seen.loginURL else {
             throw OperatorError(.member, "cannot change authentication: no voter responds")
         }

@@ -2,16 +2,12 @@ import ClusterAPI
 import Planning
 
 /// Steps that change the members' configurations. Each is saved before a member is stopped.
-extension Executor {
-    func beginRollout(
-        to target: EtcdCluster,
-        _ record: inout ClusterRecord,
-        _ seen: Observation
-    ) async throws(OperatorError) -> Outcome {
-        let pinned = try targetBinary(for: target, record)
+extension StepRun {
+    func beginRollout(to target: EtcdCluster) async throws(OperatorError) -> Outcome {
+        let pinned = try targetBinary(for: target)
         let version = await upstreamVersion(of: pinned, for: target.spec)
         let before = record.rollout?.target ?? record.applied
-        try await changeMembers(&record) {
+        try await changeMembers {
             $0.beginRollout(
                 to: target,
                 program: pinned.program,
@@ -37,33 +33,22 @@ extension Executor {
         return try? await programs.version(of: binary)
     }
 
-    func changeDowngrade(
-        to version: String?,
-        _ record: ClusterRecord,
-        _ seen: Observation
-    ) async throws(MemberError) -> Outcome {
-        let url = try await confirmed(record, by: seen.healthyVoters(record)).url
+    func changeDowngrade(to version: String?) async throws(MemberError) -> Outcome {
+        let url = try await confirmed(by: seen.healthyVoters(record)).url
         try await members.setDowngrade(to: version, through: url)
         return .done
     }
 
-    func updateMember(
-        _ name: String,
-        _ record: inout ClusterRecord
-    ) async throws(OperatorError) -> Outcome {
+    func updateMember(_ name: String) async throws(OperatorError) -> Outcome {
         guard let member = record.member(name), record.isLaunchedOtherwise(member) else {
             return try await stop([name])
         }
         let next = record.wantedLaunch(of: member)
-        try await changeMembers(&record) { $0.update(name) { $0.next = next } }
+        try await changeMembers { $0.update(name) { $0.next = next } }
         return try await stop([name]).afterChange
     }
 
-    func reconfigure(
-        _ name: String,
-        keepsEngine: Bool,
-        _ record: inout ClusterRecord
-    ) async throws(OperatorError) -> Outcome {
+    func reconfigure(_ name: String, keepsEngine: Bool) async throws(OperatorError) -> Outcome {
         guard let member = record.member(name), record.isLaunchedOtherwise(member) else {
             return .unchanged
         }
@@ -72,52 +57,43 @@ extension Executor {
         if record.wantedLaunch(of: member)?.pod == member.launch?.pod {
             try await memberData.checkUnused(name)
         }
-        try await changeMembers(&record) { $0.reconfigure(member, keepsEngine: keepsEngine) }
+        try await changeMembers { $0.reconfigure(member, keepsEngine: keepsEngine) }
         return .done
     }
 
-    func rollBack(
-        _ name: String,
-        because why: String,
-        _ record: inout ClusterRecord
-    ) async throws(OperatorError) -> Outcome {
+    func rollBack(_ name: String, because why: String) async throws(OperatorError) -> Outcome {
         guard let member = record.member(name) else { return .unchanged }
         // The rollback is recorded already, and the member has not exited yet.
         if member.next != nil, member.next == member.lastGood {
             return try await stop([name])
         }
-        try await changeMembers(&record) { $0.rollBack(member, why: why) }
+        try await changeMembers { $0.rollBack(member, why: why) }
         return try await stop([name]).afterChange
     }
 
-    func finishRollout(_ record: inout ClusterRecord) async throws(OperatorError) -> Outcome {
+    func finishRollout() async throws(OperatorError) -> Outcome {
         guard record.rollout != nil else { return .unchanged }
-        try await changeMembers(&record) { $0.finishRollout() }
+        try await changeMembers { $0.finishRollout() }
         return .done
     }
 
-    func rolloutBinary(_ record: ClusterRecord) throws(OperatorError) -> PinnedBinary {
-        guard let rollout = record.rollout else { return try appliedBinary(record) }
+    func rolloutBinary() throws(OperatorError) -> PinnedBinary {
+        guard let rollout = record.rollout else { return try appliedBinary() }
         return .init(program: rollout.program, sha256: rollout.sha256)
     }
 
     /// A rollout that neither changes the engine nor requests a restart keeps the binary, even if
     /// a newer one is installed (safety rule 35).
-    private func targetBinary(
-        for target: EtcdCluster,
-        _ record: ClusterRecord
-    ) throws(OperatorError) -> PinnedBinary {
+    private func targetBinary(for target: EtcdCluster) throws(OperatorError) -> PinnedBinary {
         if let rollout = record.rollout, !target.spec.renewsProgram(of: rollout.target.spec) {
             return .init(program: rollout.program, sha256: rollout.sha256)
         }
         return target.spec.renewsProgram(of: record.applied.spec)
-            ? try programs.pin(programs.path(for: target.spec)) : try appliedBinary(record)
+            ? try programs.pin(programs.path(for: target.spec)) : try appliedBinary()
     }
 
     /// The binary that the members ran before the current rollout, if there is one.
-    func appliedBinary(
-        _ record: ClusterRecord
-    ) throws(OperatorError) -> PinnedBinary {
+    func appliedBinary() throws(OperatorError) -> PinnedBinary {
         let launches = record.staying.compactMap { $0.lastGood ?? $0.launch }
             .filter { $0.isEmbedded == record.applied.spec.isEmbedded }
         let rollout = record.rollout

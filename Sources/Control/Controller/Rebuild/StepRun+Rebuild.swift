@@ -1,0 +1,33 @@
+import Planning
+
+extension StepRun {
+    func run(_ step: RebuildStep) async throws(OperatorError) -> Outcome {
+        switch step {
+        case .reserveSeed: try await changeMembers { $0.reserveSeed(at: clocks.wallNow()) }
+        case .prepareSeed(let prepared, let model):
+            return try await prepareSeed(from: prepared, like: model)
+        case .stageStandby(let fetched): return try await stageStandby(fetched)
+        case .promoteStandby(let caveat):
+            return try await promoteStandby(caveat: caveat)
+        case .releaseSeed: return try await releaseSeed()
+        case .beginRestore(let prepared): try await beginRestore(prepared)
+        case .beginRecovery: try await beginRecovery()
+        case .cancelRecovery: return try await cancelRecovery()
+        case .chooseSurvivor(let name): return try await chooseSurvivor(name)
+        case .deferSalvage: return try await deferSalvage()
+        case .salvage: return try await salvage()
+        case .abandonSurvivor(let damage):
+            return try await abandonSurvivor(damage: damage)
+        case .skipSalvage: return try await skipSalvage()
+        case .makeRoom(let names): try await makeRoom(of: names)
+        case .buildSeed: return try await buildSeed()
+        case .usePreparedSeed: return try await usePreparedSeed()
+        case .dropRestore: return try await dropRestore()
+        case .retireOld: return try await retireOld()
+        case .saveReplacedData(let id): return try await saveData(replacedBy: id)
+        case .skipReplacedData(let id): return try await skipData(replacedBy: id)
+        case .releaseReplacedMembers(let id): try await releaseMembers(replacedBy: id)
+        }
+        return .done
+    }
+}
