@@ -69,32 +69,18 @@ extension ClusterSpec.Backup {
     }
 
     /// A container of Azure Blob Storage.
-    package struct Azure: Hashable, Sendable {
+    package struct Azure: Hashable, Sendable, ObjectStoreSpec {
         package var account = ""
         package var container = ""
-        package var prefix: String?
-        /// The account's URL; nil for `https://ACCOUNT.blob.core.windows.net`.
-        package var endpoint: String?
-        package var caFile: String?
-        package var caSecretRef: SecretRef?
-        /// Lines of `NAME=VALUE` with an account key or a SAS token. Nil to use the environment.
-        package var credentialsFile: String?
-        package var credentialsSecretRef: SecretRef?
+        package var access = Access()
 
         package init() {}
     }
 
     /// A bucket of Google Cloud Storage.
-    package struct GCS: Hashable, Sendable {
+    package struct GCS: Hashable, Sendable, ObjectStoreSpec {
         package var bucket = ""
-        package var prefix: String?
-        /// Nil for `https://storage.googleapis.com`.
-        package var endpoint: String?
-        package var caFile: String?
-        package var caSecretRef: SecretRef?
-        /// A JSON file of Google credentials. Nil to use the environment.
-        package var credentialsFile: String?
-        package var credentialsSecretRef: SecretRef?
+        package var access = Access()
 
         package init() {}
     }
@@ -117,8 +103,8 @@ extension ClusterSpec.Backup {
         package init() {}
     }
 
-    /// A bucket of S3, or of what speaks like it.
-    package struct S3: Hashable, Sendable {
+    /// A bucket of Amazon S3 or an S3-compatible service.
+    package struct S3: Hashable, Sendable, ObjectStoreSpec {
         package enum Addressing: String, CaseIterable, Hashable, Sendable {
             /// `https://host/bucket/key`
             case path = "Path"
@@ -132,16 +118,9 @@ extension ClusterSpec.Backup {
         }
 
         package var bucket = ""
-        package var prefix: String?
         package var region = ""
-        /// Nil: AWS.
-        package var endpoint: String?
         package var addressing: Addressing?
-        package var caFile: String?
-        package var caSecretRef: SecretRef?
-        package var credentialsSecretRef: SecretRef?
-        /// Nil: as the environment and the machine say.
-        package var credentialsFile: String?
+        package var access = Access()
         /// A profile of `credentialsFile`, or else of the shared AWS files.
         package var profile: String?
         /// Nil: the bucket's default.

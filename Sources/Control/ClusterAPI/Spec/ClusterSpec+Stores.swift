@@ -62,9 +62,11 @@ extension ClusterSpec.Backup {
     /// The fields that every kind of object store has.
     package struct Access: Hashable, Sendable {
         package var prefix: String?
+        /// Nil for the provider's public endpoint. For Azure, it is the account's URL.
         package var endpoint: String?
         package var caFile: String?
         package var caSecretRef: SecretRef?
+        /// In the provider's format. Nil to use the environment.
         package var credentialsFile: String?
         package var credentialsSecretRef: SecretRef?
     }
@@ -90,39 +92,23 @@ extension ClusterSpec.Backup.Store {
     }
 }
 
-private protocol ObjectStoreSpec {
-    var prefix: String? { get set }
-    var endpoint: String? { get set }
-    var caFile: String? { get set }
-    var caSecretRef: ClusterSpec.Backup.SecretRef? { get set }
-    var credentialsFile: String? { get set }
-    var credentialsSecretRef: ClusterSpec.Backup.SecretRef? { get set }
+/// An object store, whose `access` fields can be used as its own: `s3.prefix`.
+@dynamicMemberLookup
+package protocol ObjectStoreSpec {
+    var access: ClusterSpec.Backup.Access { get set }
 }
 
 extension ObjectStoreSpec {
-    fileprivate var access: ClusterSpec.Backup.Access {
-        ClusterSpec.Backup.Access(
-            prefix: prefix,
-            endpoint: endpoint,
-            caFile: caFile,
-            caSecretRef: caSecretRef,
-            credentialsFile: credentialsFile,
-            credentialsSecretRef: credentialsSecretRef
-        )
+    package subscript<Value>(
+        dynamicMember field: WritableKeyPath<ClusterSpec.Backup.Access, Value>
+    ) -> Value {
+        get { access[keyPath: field] }
+        set { access[keyPath: field] = newValue }
     }
 
     fileprivate func with(_ access: ClusterSpec.Backup.Access) -> Self {
         var copy = self
-        copy.prefix = access.prefix
-        copy.endpoint = access.endpoint
-        copy.caFile = access.caFile
-        copy.caSecretRef = access.caSecretRef
-        copy.credentialsFile = access.credentialsFile
-        copy.credentialsSecretRef = access.credentialsSecretRef
+        copy.access = access
         return copy
     }
 }
-
-extension ClusterSpec.Backup.S3: ObjectStoreSpec {}
-extension ClusterSpec.Backup.Azure: ObjectStoreSpec {}
-extension ClusterSpec.Backup.GCS: ObjectStoreSpec {}
