@@ -1,5 +1,6 @@
 import ClusterAPI
 import FoundationEssentials
+import TestKit
 import Testing
 
 @Suite struct StatusTests {
@@ -20,21 +21,27 @@ import Testing
 
     @Test func `status and cluster survive JSON, and the tree says the same as the coder`() throws {
         var cluster = EtcdCluster(metadata: Metadata(name: "orders", generation: 3, uid: "u-1"))
-        var status = ClusterStatus(phase: "Running", observedGeneration: 3, updated: noon)
+        var status = edited(ClusterStatus(phase: "Running")) {
+            $0.observedGeneration = 3
+            $0.updated = noon
+        }
         status.set(.available, .true, reason: "Serving", message: "3 of 3 \"serve\"", at: noon)
         status.members = [
-            MemberStatus(
-                name: "orders-0",
-                id: "8e9e05c52164694d",
-                role: .leader,
-                health: .healthy,
-                since: noon,
-                dbSize: 24_576,
-                slot: 0,
-                processID: 42,
-                clientURL: "http://127.0.0.1:2379",
-                peerURL: "http://127.0.0.1:2380"
-            )
+            edited(
+                MemberStatus(
+                    name: "orders-0",
+                    id: "8e9e05c52164694d",
+                    since: noon,
+                    slot: 0,
+                    clientURL: "http://127.0.0.1:2379",
+                    peerURL: "http://127.0.0.1:2380"
+                )
+            ) {
+                $0.role = .leader
+                $0.health = .healthy
+                $0.dbSize = 24_576
+                $0.processID = 42
+            }
         ]
         status.endpoints = ["http://127.0.0.1:2379"]
         status.plan = PlanStatus(next: "restart orders-1", reason: "it exited")
@@ -89,34 +96,37 @@ import Testing
 
     /// A status in which everything is there: its tree and the schema's table are the same fields.
     @Test func `every field of the status is in the schema, with its type, and no other`() throws {
-        var status = ClusterStatus(
-            clusterID: "1",
-            leader: "a-0",
-            revision: 1,
-            dbSize: 1,
-            version: "3.5.33",
-            endpoints: ["e"],
-            plan: PlanStatus(next: "n", reason: "r", waitingFor: "w", blockedBy: "b")
-        )
+        var status = edited(ClusterStatus()) {
+            $0.clusterID = "1"
+            $0.leader = "a-0"
+            $0.revision = 1
+            $0.dbSize = 1
+            $0.version = "3.5.33"
+            $0.endpoints = ["e"]
+            $0.plan = PlanStatus(next: "n", reason: "r", waitingFor: "w", blockedBy: "b")
+        }
         status.plan?.jobs = ["j"]
         status.plan?.objects = ["o"]
         status.set(.ready, .true, reason: "R", message: "m", at: noon)
         status.members = [
-            MemberStatus(
-                name: "a-0",
-                id: "1",
-                role: .leader,
-                health: .healthy,
-                message: "m",
-                since: noon,
-                version: "3.5.33",
-                dbSize: 1,
-                revision: 1,
-                slot: 0,
-                processID: 1,
-                clientURL: "c",
-                peerURL: "p"
-            )
+            edited(
+                MemberStatus(
+                    name: "a-0",
+                    id: "1",
+                    since: noon,
+                    slot: 0,
+                    clientURL: "c",
+                    peerURL: "p"
+                )
+            ) {
+                $0.role = .leader
+                $0.health = .healthy
+                $0.message = "m"
+                $0.version = "3.5.33"
+                $0.dbSize = 1
+                $0.revision = 1
+                $0.processID = 1
+            }
         ]
         var backup = BackupStatus(store: "/b")
         (backup.last, backup.underWay, backup.message) = ("full-1", "storing", "m")

@@ -5,6 +5,7 @@ import KubernetesRuntime
 import Logging
 import Planning
 import Synchronization
+import TestKit
 import Testing
 
 /// Stores objects by kind and name, with resource versions, and has a clock that tests advance.
@@ -154,7 +155,10 @@ final class RecordServer: APIServer {
         let records = makeRecords()
         await readSpec(resource(), records)
         try await records.save(record(source: "first"))
-        try await records.saveStatus(ClusterStatus(clusterID: "c1"), creating: true)
+        try await records.saveStatus(
+            edited(ClusterStatus()) { $0.clusterID = "c1" },
+            creating: true
+        )
         let data = server.record["data"]
         server.deleteRecord()
         let next = makeRecords(status: server.status)
@@ -169,7 +173,7 @@ final class RecordServer: APIServer {
 
     @Test func `the status has the generation that the worker last read`() async throws {
         let records = makeRecords()
-        var status = ClusterStatus(observedGeneration: 1)
+        var status = edited(ClusterStatus()) { $0.observedGeneration = 1 }
         status.set(.ready, .true, reason: "Ready", message: "", at: Timestamp(seconds: 1))
         await readSpec(resource(generation: 7), records)
         try await records.saveStatus(status, creating: true)
@@ -185,13 +189,19 @@ final class RecordServer: APIServer {
     @Test func `a change of only the revision is written late`() async throws {
         let records = makeRecords()
         await readSpec(resource(), records)
-        try await records.saveStatus(ClusterStatus(revision: 1), creating: true)
-        try await records.saveStatus(ClusterStatus(revision: 2), creating: true)
+        try await records.saveStatus(edited(ClusterStatus()) { $0.revision = 1 }, creating: true)
+        try await records.saveStatus(edited(ClusterStatus()) { $0.revision = 2 }, creating: true)
         #expect(server.status["revision"].intValue == 1)
         server.advance(10)
         await readSpec(resource(), records)
         #expect(server.status["revision"].intValue == 2)
-        try await records.saveStatus(ClusterStatus(leader: "orders-0", revision: 3), creating: true)
+        try await records.saveStatus(
+            edited(ClusterStatus()) {
+                $0.leader = "orders-0"
+                $0.revision = 3
+            },
+            creating: true
+        )
         #expect(server.status["revision"].intValue == 3)
     }
 
@@ -199,7 +209,10 @@ final class RecordServer: APIServer {
         let records = makeRecords()
         await readSpec(resource(), records)
         for number in 1...100 {
-            try await records.saveStatus(ClusterStatus(leader: "orders-\(number)"), creating: true)
+            try await records.saveStatus(
+                edited(ClusterStatus()) { $0.leader = "orders-\(number)" },
+                creating: true
+            )
         }
         #expect(server.status["leader"] == "orders-31")
         server.advance(10)
@@ -208,9 +221,15 @@ final class RecordServer: APIServer {
 
         // Neither a new generation nor a cluster ID waits.
         await readSpec(resource(generation: 2), records)
-        try await records.saveStatus(ClusterStatus(leader: "orders-0"), creating: true)
+        try await records.saveStatus(
+            edited(ClusterStatus()) { $0.leader = "orders-0" },
+            creating: true
+        )
         #expect(server.status["observedGeneration"] == 2)
-        try await records.saveStatus(ClusterStatus(clusterID: "c1"), creating: true)
+        try await records.saveStatus(
+            edited(ClusterStatus()) { $0.clusterID = "c1" },
+            creating: true
+        )
         #expect(server.status["clusterID"] == "c1")
     }
 

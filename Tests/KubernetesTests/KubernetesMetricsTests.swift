@@ -12,7 +12,10 @@ import Testing
         var resource: Object = ["metadata": ["name": "db", "namespace": "shop"]]
         // Kubernetes refuses the second field.
         resource["spec"] = ["replicas": 5, "storage": ["paths": ["/a"]]]
-        let status = ClusterStatus(replicas: 3, readyReplicas: 2)
+        let status = edited(ClusterStatus()) {
+            $0.replicas = 3
+            $0.readyReplicas = 2
+        }
         resource["status"] = Object(FieldTree(encoding: status))
         let new: Object = ["metadata": ["name": "new", "namespace": "shop"]]
         let now = Timestamp(seconds: 0)

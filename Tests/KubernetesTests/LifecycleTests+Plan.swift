@@ -4,6 +4,7 @@ import KubernetesAPI
 import KubernetesRuntime
 import Planning
 import Synchronization
+import TestKit
 import Testing
 
 extension LifecycleTests {
@@ -15,7 +16,10 @@ extension LifecycleTests {
     ) async throws -> [String] {
         server.state.withLock { $0.seconds += 60 }
         await runtime.maintain(record)
-        try await records.saveStatus(ClusterStatus(plan: PlanStatus(reason: "r")), creating: true)
+        try await records.saveStatus(
+            edited(ClusterStatus()) { $0.plan = PlanStatus(reason: "r") },
+            creating: true
+        )
         let resource = try #require(server.all(.etcdClusters).first)
         return resource["status", "plan", "objects"].items.compactMap { $0.stringValue }
     }

@@ -6,6 +6,7 @@ import KubernetesRuntime
 import Logging
 import Planning
 import Synchronization
+import TestKit
 import Testing
 
 /// Stores objects by kind and name. Of a patch, it applies only labels and annotations.
@@ -181,7 +182,10 @@ final class LifecycleServer: APIServer {
         let fresh = await makeRuntime(makeRecords()).leftovers()
         #expect(fresh.descriptions.isEmpty)
         let records = makeRecords()
-        try await records.saveStatus(ClusterStatus(clusterID: "c1"), creating: true)
+        try await records.saveStatus(
+            edited(ClusterStatus()) { $0.clusterID = "c1" },
+            creating: true
+        )
         let leftovers = await makeRuntime(records).leftovers()
         #expect(leftovers.descriptions.count == 1)
     }

@@ -7,6 +7,7 @@ import MachineOperator
 import Planning
 import Storage
 import StorageDoubles
+import TestKit
 import Testing
 
 /// What the executor checks before it restarts a member: its binary and its WAL.
@@ -78,15 +79,16 @@ import Testing
         }
 
         func saveStatus(version: String) throws {
-            let member = MemberStatus(
-                name: "orders-0",
-                since: Timestamp(seconds: 0),
-                version: version,
-                slot: 0,
-                clientURL: "",
-                peerURL: ""
-            )
-            try directory.save(ClusterStatus(members: [member]))
+            let member = edited(
+                MemberStatus(
+                    name: "orders-0",
+                    since: Timestamp(seconds: 0),
+                    slot: 0,
+                    clientURL: "",
+                    peerURL: ""
+                )
+            ) { $0.version = version }
+            try directory.save(edited(ClusterStatus()) { $0.members = [member] })
         }
 
         func writeDatabase(bucket: String, key: String, value: [UInt8]) throws {

@@ -1,12 +1,16 @@
 import ClusterAPI
 import OperatorMetrics
+import TestKit
 import Testing
 
 /// What Prometheus is told.
 @Suite struct MetricsTests {
     private static func cluster() -> EtcdCluster {
         var cluster = EtcdCluster(metadata: Metadata(name: "orders", namespace: "shop"))
-        var status = ClusterStatus(updated: Timestamp(seconds: 90), leader: "orders-0")
+        var status = edited(ClusterStatus()) {
+            $0.updated = Timestamp(seconds: 90)
+            $0.leader = "orders-0"
+        }
         status.set(.ready, .true, reason: "", message: "", at: Timestamp(seconds: 1))
         status.members = [
             MemberStatus(

@@ -7,6 +7,7 @@ import Planning
 import StateFiles
 import StorageDoubles
 import Synchronization
+import TestKit
 import Testing
 
 /// A recovery uses the data that is left, and never passes off other data as the cluster's.
@@ -131,15 +132,16 @@ import Testing
         let fixture = try Fixture(survivors: 0)
         // More than the margin that every restore adds to the snapshot's revision.
         let reported: Int64 = 3_000_000_000
-        let member = MemberStatus(
-            name: "orders-0",
-            since: Timestamp(seconds: 0),
-            revision: reported,
-            slot: 0,
-            clientURL: "",
-            peerURL: ""
-        )
-        try fixture.directory.save(ClusterStatus(members: [member]))
+        let member = edited(
+            MemberStatus(
+                name: "orders-0",
+                since: Timestamp(seconds: 0),
+                slot: 0,
+                clientURL: "",
+                peerURL: ""
+            )
+        ) { $0.revision = reported }
+        try fixture.directory.save(edited(ClusterStatus()) { $0.members = [member] })
         var wanted = ClusterSpec.Restore()
         wanted.id = "back"
         wanted.file = "/old.db"

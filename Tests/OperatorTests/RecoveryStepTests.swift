@@ -9,6 +9,7 @@ import Raft
 import Storage
 import StorageDoubles
 import Synchronization
+import TestKit
 import Testing
 
 /// The steps of a recovery, with what can go wrong in them (safety rules 3 to 5, 9, 12 and 19).
@@ -174,15 +175,16 @@ import Testing
 
     @Test func `the lost revisions are saved together with the new incarnation`() async throws {
         let desk = try Desk()
-        let lost = MemberStatus(
-            name: "orders-2",
-            since: Timestamp(seconds: 0),
-            revision: 90,
-            slot: 2,
-            clientURL: "",
-            peerURL: ""
-        )
-        try desk.directory.save(ClusterStatus(members: [lost]))
+        let lost = edited(
+            MemberStatus(
+                name: "orders-2",
+                since: Timestamp(seconds: 0),
+                slot: 2,
+                clientURL: "",
+                peerURL: ""
+            )
+        ) { $0.revision = 90 }
+        try desk.directory.save(edited(ClusterStatus()) { $0.members = [lost] })
         for step in [chooseNewest, .rebuild(.salvage), .rebuild(.buildSeed)] {
             try await desk.run(step)
         }

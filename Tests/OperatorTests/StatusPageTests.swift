@@ -1,6 +1,7 @@
 import ClusterAPI
 import Planning
 import StatusPage
+import TestKit
 import Testing
 
 @Suite struct StatusPageTests {
@@ -10,7 +11,11 @@ import Testing
         _ name: String = "orders",
         _ change: (inout ClusterStatus) -> Void = { _ in }
     ) -> EtcdCluster {
-        var status = ClusterStatus(phase: "Running", leader: "\(name)-0", revision: 7, dbSize: 4096)
+        var status = edited(ClusterStatus(phase: "Running")) {
+            $0.leader = "\(name)-0"
+            $0.revision = 7
+            $0.dbSize = 4096
+        }
         status.set(.available, .true, reason: "Serving", message: "serving", at: now)
         change(&status)
         var cluster = EtcdCluster(metadata: Metadata(name: name, namespace: "shop"))

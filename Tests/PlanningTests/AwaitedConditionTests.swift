@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import TestKit
 import Testing
 
 @Suite struct AwaitedConditionTests {
@@ -12,10 +13,10 @@ import Testing
         let ready = try #require(AwaitedCondition("ready"))
         let notReady = try #require(AwaitedCondition("Ready=false"))
         var record = Orders.healthy().known
-        var observed = ClusterStatus(
-            observedGeneration: record.accepted.metadata.generation,
-            incarnation: record.incarnation
-        )
+        var observed = edited(ClusterStatus()) {
+            $0.observedGeneration = record.accepted.metadata.generation
+            $0.incarnation = record.incarnation
+        }
         observed.set(.ready, .true, reason: "Ready", message: "", at: Timestamp(seconds: 0))
         #expect(ready.isMet(by: observed, record))
         #expect(!notReady.isMet(by: observed, record))

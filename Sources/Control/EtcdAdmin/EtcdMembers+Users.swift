@@ -25,14 +25,12 @@ extension EtcdMembers: UserRequests {
 
     package func managedUsers(at url: String) async throws(MemberError) -> [String] {
         let prefix = UserObservation.rolePrefix
-        do throws(EtcdClientError) {
+        return try await sending {
             let response: AuthRoleListResponse = try await client(url)
                 .call("Auth/RoleList", AuthRoleListRequest())
             return response.roles.filter { $0.hasPrefix(prefix) }.map {
                 String($0.dropFirst(prefix.count))
             }
-        } catch {
-            throw MemberError(error)
         }
     }
 
@@ -96,11 +94,7 @@ extension EtcdMembers: UserRequests {
         on user: Account,
         at url: String
     ) async throws(MemberError) {
-        do throws(EtcdClientError) {
-            try await client(url).perform(change, on: user)
-        } catch {
-            throw MemberError(error)
-        }
+        try await sending { try await client(url).perform(change, on: user) }
     }
 
     package func measure(
@@ -115,11 +109,7 @@ extension EtcdMembers: UserRequests {
             while true {
                 let start = ContinuousClock.now
                 let page: RangeResponse
-                do throws(EtcdClientError) {
-                    page = try await client(url).range(request)
-                } catch {
-                    throw MemberError(error)
-                }
+                page = try await sending { try await client(url).range(request) }
                 for pair in page.kvs { tally.add(key: pair.key, valueSize: pair.value.count) }
                 guard page.more, let last = page.kvs.last else { break }
                 request.key = last.key + [0]

@@ -132,36 +132,22 @@ package final class EtcdMembers: Members {
         peerURL: String,
         through url: String
     ) async throws(MemberError) -> EtcdMemberID {
-        do throws(EtcdClientError) {
-            let answer = try await client(url).memberAddLearner(peerURLs: [peerURL])
-            return EtcdMemberID(answer.member.id)
-        } catch {
-            throw MemberError(error)
+        let answer = try await sending {
+            try await client(url).memberAddLearner(peerURLs: [peerURL])
         }
+        return EtcdMemberID(answer.member.id)
     }
 
     package func remove(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
-        do throws(EtcdClientError) {
-            _ = try await client(url).memberRemove(EtcdMembers.number(id))
-        } catch {
-            throw MemberError(error)
-        }
+        try await sending { try await client(url).memberRemove(EtcdMembers.number(id)) }
     }
 
     package func promote(_ id: EtcdMemberID, through url: String) async throws(MemberError) {
-        do throws(EtcdClientError) {
-            _ = try await client(url).memberPromote(EtcdMembers.number(id))
-        } catch {
-            throw MemberError(error)
-        }
+        try await sending { try await client(url).memberPromote(EtcdMembers.number(id)) }
     }
 
     package func moveLeader(to id: EtcdMemberID, from leader: String) async throws(MemberError) {
-        do throws(EtcdClientError) {
-            _ = try await client(leader).moveLeader(to: EtcdMembers.number(id))
-        } catch {
-            throw MemberError(error)
-        }
+        try await sending { try await client(leader).moveLeader(to: EtcdMembers.number(id)) }
     }
 
     package func hash(
@@ -170,7 +156,7 @@ package final class EtcdMembers: Members {
         isUnmanaged: Bool
     ) async throws(MemberError) -> HashComparison.Answer {
         let client = isUnmanaged ? anonymousClient(url) : client(url)
-        do throws(EtcdClientError) {
+        return try await sending {
             let status = try await client.status()
             // Hashing reads the whole database and reports no progress, so allow for 16 MiB/s.
             let timeout = TimeAmount.seconds(60 + min(max(status.dbSize >> 24, 0), 3600))
@@ -182,38 +168,26 @@ package final class EtcdMembers: Members {
                 if newest.header.revision == revision { return .init(newest) }
             }
             return .init(try await client.hashKV(revision: revision, timeout: timeout))
-        } catch {
-            throw MemberError(error)
         }
     }
 
     package func currentRevision(of url: String) async throws(MemberError) -> Int64 {
         // A linearizable read would do, but the alarm CORRUPT forbids it.
         try await settle(through: url)
-        do throws(EtcdClientError) {
-            return try await client(url).status().header.revision
-        } catch {
-            throw MemberError(error)
-        }
+        return try await sending { try await client(url).status().header.revision }
     }
 
     package func compact(to revision: Int64, through url: String) async throws(MemberError) {
         var request = CompactionRequest()
         request.revision = revision
         request.physical = true
-        do throws(EtcdClientError) {
-            _ = try await client(url).compact(request, timeout: EtcdMembers.longTimeout)
-        } catch {
-            throw MemberError(error)
+        try await sending {
+            try await client(url).compact(request, timeout: EtcdMembers.longTimeout)
         }
     }
 
     package func defragment(_ url: String) async throws(MemberError) {
-        do throws(EtcdClientError) {
-            _ = try await client(url).defragment(timeout: EtcdMembers.longTimeout)
-        } catch {
-            throw MemberError(error)
-        }
+        try await sending { try await client(url).defragment(timeout: EtcdMembers.longTimeout) }
     }
 
     package func disarm(_ alarm: Alarm, through url: String) async throws(MemberError) {
@@ -225,22 +199,16 @@ package final class EtcdMembers: Members {
             case .noSpace: .nospace
             case .corrupt: .corrupt
             }
-        do throws(EtcdClientError) {
-            _ = try await client(url).alarm(request)
-        } catch {
-            throw MemberError(error)
-        }
+        try await sending { try await client(url).alarm(request) }
     }
 
     package func setDowngrade(to version: String?, through url: String) async throws(MemberError) {
         var request = DowngradeRequest()
         request.action = version == nil ? .cancel : .enable
         request.version = version ?? ""
-        do throws(EtcdClientError) {
+        try await sending {
             // etcd validates the version before it enables the downgrade.
             let _: DowngradeResponse = try await client(url).call("Maintenance/Downgrade", request)
-        } catch {
-            throw MemberError(error)
         }
     }
 
@@ -248,11 +216,7 @@ package final class EtcdMembers: Members {
     package func settle(through url: String) async throws(MemberError) {
         var request = AlarmRequest()
         request.action = .get
-        do throws(EtcdClientError) {
-            _ = try await client(url).alarm(request)
-        } catch {
-            throw MemberError(error)
-        }
+        try await sending { try await client(url).alarm(request) }
     }
 
     package func close() async {
@@ -356,5 +320,17 @@ extension MemberList {
                 )
             }
         )
+    }
+}
+
+/// Sends a request to a member, and converts its error.
+@discardableResult
+func sending<Value>(_ request: () async throws -> Value) async throws(MemberError) -> Value {
+    do {
+        return try await request()
+    } catch let error as EtcdClientError {
+        throw MemberError(error)
+    } catch {
+        throw MemberError(.unclear, "\(error)")
     }
 }

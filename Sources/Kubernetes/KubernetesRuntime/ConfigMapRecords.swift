@@ -137,11 +137,7 @@ package final class ConfigMapRecords: Records {
     /// Takes an epoch. It is never retried: after a lost response, the same epoch in the ConfigMap
     /// could be another operator's. The next `load` raises it again.
     private func claim(_ claimed: Contents) async throws(OperatorError) {
-        do throws(APIError) {
-            try await write(claimed)
-        } catch {
-            throw OperatorError(.state, error.description)
-        }
+        try await requesting { try await write(claimed) }
     }
 
     private func replace(with changed: Contents) async throws(OperatorError) {

@@ -6,13 +6,13 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     /// One word for people (`Running`, `Bootstrapping`, ...); programs read the conditions.
     package var phase: String
     /// The generation of the spec that this status speaks of.
-    package var observedGeneration: Int64
-    package var updated: Timestamp
-    package var conditions: [Condition]
+    package var observedGeneration: Int64 = 0
+    package var updated = Timestamp(seconds: 0)
+    package var conditions: [Condition] = []
     /// etcd's cluster id as lower-case hexadecimal, nil before bootstrap.
     package var clusterID: String?
     /// Counts the times this cluster was built anew from a backup or survivor; starts with 1.
-    package var incarnation: Int
+    package var incarnation = 1
     /// The name of the leading member.
     package var leader: String?
     package var revision: Int64?
@@ -20,8 +20,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var dbSize: Int64?
     /// The etcd version the cluster agreed on.
     package var version: String?
-    package var replicas: Int
-    package var readyReplicas: Int
+    package var replicas = 0
+    package var readyReplicas = 0
     /// The label selector of the member Pods; nil outside Kubernetes.
     package var selector: String?
     /// The URL of the Service for clients; nil outside Kubernetes.
@@ -29,9 +29,9 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     /// `dbSize` with a unit, which `kubectl get` cannot add; nil outside Kubernetes.
     package var dbSizeText: String?
     /// Client URLs, in the order of the members.
-    package var endpoints: [String]
+    package var endpoints: [String] = []
     /// In the order of their ordinals.
-    package var members: [MemberStatus]
+    package var members: [MemberStatus] = []
     package var plan: PlanStatus?
     /// Nil where the spec names no store.
     @Shared package var backup: BackupStatus?
@@ -54,38 +54,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     /// Nil unless a user is asking to replace a member.
     package var replacement: ReplacementStatus?
 
-    package init(
-        phase: String = "Pending",
-        observedGeneration: Int64 = 0,
-        updated: Timestamp = Timestamp(seconds: 0),
-        conditions: [Condition] = [],
-        clusterID: String? = nil,
-        incarnation: Int = 1,
-        leader: String? = nil,
-        revision: Int64? = nil,
-        dbSize: Int64? = nil,
-        version: String? = nil,
-        replicas: Int = 0,
-        readyReplicas: Int = 0,
-        endpoints: [String] = [],
-        members: [MemberStatus] = [],
-        plan: PlanStatus? = nil
-    ) {
+    package init(phase: String = "Pending") {
         self.phase = phase
-        self.observedGeneration = observedGeneration
-        self.updated = updated
-        self.conditions = conditions
-        self.clusterID = clusterID
-        self.incarnation = incarnation
-        self.leader = leader
-        self.revision = revision
-        self.dbSize = dbSize
-        self.version = version
-        self.replicas = replicas
-        self.readyReplicas = readyReplicas
-        self.endpoints = endpoints
-        self.members = members
-        self.plan = plan
     }
 
     /// The condition of a type, nil when the operator has not judged it yet.

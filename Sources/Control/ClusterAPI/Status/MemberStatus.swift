@@ -21,10 +21,10 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     package var name: String
     /// etcd's member id as lower-case hexadecimal, nil while unknown.
     package var id: String?
-    package var role: Role
-    package var health: Health
+    package var role: Role = .unknown
+    package var health: Health = .unknown
     /// Why the health is what it is; empty when there is nothing to say.
-    package var message: String
+    package var message = ""
     /// When `health` took its present value.
     package var since: Timestamp
     package var version: String?
@@ -34,7 +34,7 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     package var revisionTime: Timestamp?
     /// Which of the cluster's port pairs the member uses.
     package var slot: Int
-    package var restarts: Int
+    package var restarts = 0
     package var processID: Int32?
     package var clientURL: String
     package var peerURL: String
@@ -42,31 +42,15 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     package init(
         name: String,
         id: String? = nil,
-        role: Role = .unknown,
-        health: Health = .unknown,
-        message: String = "",
         since: Timestamp,
-        version: String? = nil,
-        dbSize: Int64? = nil,
-        revision: Int64? = nil,
         slot: Int,
-        restarts: Int = 0,
-        processID: Int32? = nil,
         clientURL: String,
         peerURL: String
     ) {
         self.name = name
         self.id = id
-        self.role = role
-        self.health = health
-        self.message = message
         self.since = since
-        self.version = version
-        self.dbSize = dbSize
-        self.revision = revision
         self.slot = slot
-        self.restarts = restarts
-        self.processID = processID
         self.clientURL = clientURL
         self.peerURL = peerURL
     }

@@ -21,6 +21,12 @@ extension Observation {
         return status
     }
 
+    /// Why no backup job can run, unless that will pass by itself.
+    var backupsBlocker: String? {
+        guard let absence = backupsAbsence, !absence.isTransient else { return nil }
+        return absence.message
+    }
+
     /// Why none can be taken now; nil when one can.
     private var backupObstacle: String? {
         if let obstacle = obstacle(to: .backups) { return obstacle.message }

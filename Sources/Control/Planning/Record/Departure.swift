@@ -58,24 +58,6 @@ package struct Departed: Hashable, Sendable, Codable {
     package var successor: Int?
     /// Its slot; nil in records written before this field existed.
     package var slot: ClusterRecord.Slot?
-
-    package init(
-        member: String,
-        id: EtcdMemberID?,
-        wasVoter: Bool,
-        cause: Departure.Cause,
-        at: Timestamp,
-        successor: Int? = nil,
-        slot: ClusterRecord.Slot? = nil
-    ) {
-        self.member = member
-        self.id = id
-        self.wasVoter = wasVoter
-        self.successor = successor
-        self.slot = slot
-        self.cause = cause
-        self.at = at
-    }
 }
 
 extension ClusterRecord {

@@ -43,12 +43,10 @@ struct ObjectReader: Sendable {
     }
 
     func claims(matching selector: String) async throws(OperatorError) -> [ClaimView] {
-        do throws(APIError) {
+        return try await requesting {
             let api = context.api
             let found = try await api.list(.claims, namespace: namespace, labelSelector: selector)
             return found.map { ClaimView($0) }
-        } catch {
-            throw OperatorError(.state, error.description)
         }
     }
 
@@ -83,10 +81,14 @@ extension APIServer {
         _ name: String,
         in namespace: String?
     ) async throws(OperatorError) -> Object? {
-        do throws(APIError) {
-            return try await self.get(resource, namespace: namespace, name: name)
-        } catch {
-            throw OperatorError(.state, error.description)
+        return try await requesting {
+            try await self.get(resource, namespace: namespace, name: name)
         }
     }
+}
+
+/// Sends requests to the API server, and converts their error.
+@discardableResult
+func requesting<Value>(_ body: () async throws -> Value) async throws(OperatorError) -> Value {
+    do { return try await body() } catch { throw OperatorError(.state, "\(error)") }
 }

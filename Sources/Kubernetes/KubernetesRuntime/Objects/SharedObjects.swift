@@ -156,11 +156,9 @@ final class SharedObjects: Sendable {
         {
             return
         }
-        do throws(APIError) {
+        try await requesting {
             let version = try await context.api.apply(resource, object).resourceVersion
             state.withLock { $0.applied[key] = (object: object, version: version) }
-        } catch {
-            throw OperatorError(.state, error.description)
         }
     }
 
@@ -190,10 +188,6 @@ final class SharedObjects: Sendable {
         var labeled = stored
         CommonMetadata(record.accepted.spec).apply(to: &labeled)
         guard labeled != stored, !record.accepted.spec.paused else { return }
-        do throws(APIError) {
-            try await context.api.update(.secrets, labeled)
-        } catch {
-            throw OperatorError(.state, error.description)
-        }
+        try await requesting { try await context.api.update(.secrets, labeled) }
     }
 }

@@ -51,14 +51,12 @@ package final class UserSecrets: UserStore {
         secret["data"] = .strings(
             credentials.files.mapValues { Data($0.utf8).base64EncodedString() }
         )
-        do throws(APIError) {
+        try await requesting {
             if known == nil {
                 try await runtime.context.api.create(.secrets, secret)
             } else {
                 try await runtime.context.api.update(.secrets, secret)
             }
-        } catch {
-            throw OperatorError(.state, error.description)
         }
     }
 

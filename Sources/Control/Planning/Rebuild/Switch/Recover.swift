@@ -138,6 +138,16 @@ extension ClusterView {
         return .act(.salvage, because: recovery.why)
     }
 
+    /// Why it is unknown whether the delta log has changes that the survivor lacks (safety rule 4).
+    /// Nil once clients have waited as long as they would for the changes themselves.
+    private func absenceOfDeltaLog(during recovery: Recovery) -> Absence? {
+        guard spec.backup.continuous.isEnabled, recovery.restore == nil,
+            recovery.failedBuilds == nil
+        else { return nil }
+        let waited = recovery.timeSinceSalvage(at: seen.now.wall)
+        return waited >= .zero && waited < Recovery.backupWait ? seen.backupsAbsence : nil
+    }
+
     private func build(_ recovery: Recovery, _ findings: inout Findings) -> Proposal {
         // On Kubernetes, the snapshot is on the survivor's volume.
         if recovery.restore == nil, let survivor = member(recovery.source?.survivor ?? ""),
