@@ -11,7 +11,7 @@ import Testing
         switch kind {
         case .members, .core: 8_000
         case .operators: 300_000
-        case .kubernetes: 60_000
+        case .kubernetes, .sites: 60_000
         }
     }
 

@@ -1,0 +1,52 @@
+import Foundation
+import TestKit
+import Testing
+
+/// The world of sites finds only the known faults in the real operator, and finds each injected bug.
+@Suite(.serialized) struct SiteWorldTests {
+    /// `SITE_SEEDS=n` runs so many.
+    @Test func `a fixed batch of seeds reaches every operation and breaks no rule`() async throws {
+        let count = environment("SITE_SEEDS") ?? "16"
+        let summary = try await expectNoViolation(["--first", "1", "--seeds", count])
+        guard summary.seeds >= 16 else { return }
+        #expect(summary.occasions["promotionChecked"] != nil)
+        for (counter, reached) in summary.occasions where !counter.hasPrefix("known") {
+            #expect(reached > 0, "\(counter)")
+        }
+    }
+
+    /// `FRESH_SITE_SEEDS=n` runs so many.
+    @Test(.enabled(if: Fuzz.fresh != nil))
+    func `a batch of fresh seeds breaks no rule`() async throws {
+        let first = try #require(Fuzz.fresh).value
+        let count = environment("FRESH_SITE_SEEDS") ?? "4"
+        _ = try await expectNoViolation(["--first", "\(first)", "--seeds", count])
+    }
+
+    @Test(
+        arguments: [
+            ("dropsLastChange", "right data"), ("keepsPermissions", "right access"),
+            ("opensRestoredData", "right access"), ("losesSegments", "true status"),
+        ] as [(String, String)]
+    )
+    func `an injected bug is found by its checker`(bug: String, checker: String) async throws {
+        var arguments = ["--world", "sites", "--bug", bug, "--seeds", "10", "--no-shrink"]
+        // A user whose permissions stay is also wrongly reported as Ready.
+        if checker != "true status" { arguments += ["--ignore", "true status"] }
+        let run = try await SimulateProgram.run(arguments)
+        #expect(run.status == 1)
+        let found = try #require(run.summary.violations.first)
+        #expect(found.checker == checker, "\(found.text)")
+    }
+
+    private func expectNoViolation(_ arguments: [String]) async throws -> SimulateProgram.Summary {
+        let world = ["--world", "sites", "--jobs", "2", "--keep-going"]
+        let run = try await SimulateProgram.run(arguments + world)
+        for violation in run.summary.violations {
+            Issue.record("\(violation.checker): \(violation.text)\nreplay: \(violation.replay)")
+        }
+        #expect(run.status == 0)
+        #expect(run.summary.seeds > 0)
+        return run.summary
+    }
+}
