@@ -205,7 +205,8 @@ final class LifecycleServer: APIServer {
 
     @Test func `a later incarnation reveals a record that was rolled back into a recovery`() {
         var record = newRecord()
-        record.recovery = Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))
+        let recovery = Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))
+        record.activity = .rebuilding(.switching(recovery, nil))
         let check = RollbackCheck(record, epoch: 4, hasSentOrders: false)
         #expect(check.evidence(from: "db-3", epoch: 3, copy: .init(record)) == nil)
         var recovered = record

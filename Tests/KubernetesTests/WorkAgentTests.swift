@@ -300,7 +300,7 @@ private final class HeldWork: BackupWork {
             token: "a"
         )
         var restoring = record()
-        restoring.recovery = recovery
+        restoring.activity = .rebuilding(.switching(recovery, nil))
         let keep = WorkOrder.keepSafetyBackup(record: restoring, sha256: Self.sha256)
         try observe(record())
         await #expect(throws: OperatorError.self) { try await send(keep, 1) }

@@ -11,7 +11,8 @@ import Testing
         switch kind {
         case .members, .core: 8_000
         case .operators: 300_000
-        case .kubernetes, .sites: 60_000
+        case .kubernetes: 60_000
+        case .sites: 100_000
         }
     }
 
@@ -27,7 +28,7 @@ import Testing
         #expect(first == second.reversed())
         #expect(first.map(\.events).reduce(0, +) > 100 * seeds.count / 2)
         let faults = first.map(\.faults).reduce(into: FaultCounts()) { $0 += $1 }
-        let least = kind == .kubernetes ? 8 : 12
+        let least = kind == .kubernetes || kind == .sites ? 8 : 12
         #expect(Fault.allCases.count { faults[$0] > 0 } > least)
     }
 

@@ -2,7 +2,7 @@ import Foundation
 import TestKit
 import Testing
 
-/// The world of sites finds only the known faults in the real operator, and finds each injected bug.
+/// The world of sites finds only the known faults in the real operator, and each injected bug.
 @Suite(.serialized) struct SiteWorldTests {
     /// `SITE_SEEDS=n` runs so many.
     @Test func `a fixed batch of seeds reaches every operation and breaks no rule`() async throws {

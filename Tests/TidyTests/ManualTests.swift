@@ -36,7 +36,9 @@ import Testing
             "MachinePorts", "OperatorMetrics", "StateFiles", "SystemClock",
         ]
         let files = try targets.flatMap(SourceTree.swift(of:))
-        for file in files where !file.path.hasSuffix("Step+Kind.swift") {
+        // These have the kinds of steps, which are no reasons.
+        let labels = ["Step+Label.swift", "RebuildStep.swift"]
+        for file in files where !labels.contains(where: file.path.hasSuffix) {
             for word in file.lines.joined().matches(of: /"([A-Z][a-z][A-Za-z]*)"/).map(\.1)
             where !others.contains(word) {
                 #expect(listed.contains(word), "\(file.path): \(word)")

@@ -22,7 +22,9 @@ extension Activity {
     package func permits(_ operation: Operation) -> Bool {
         let permitted: [Operation] =
             switch self {
-            case .planned, .bootstrapping: [.restore, .shutdown]
+            case .planned: [.restore, .shutdown]
+            // A rollout repairs a configuration that the first members cannot start with.
+            case .bootstrapping: [.restore, .reconfiguration, .shutdown]
             case .serving, .rebuilding(.preparing): Operation.allCases
             case .adopting(nil): [.backups, .users, .reconfiguration]
             // It can be canceled, and must then leave the users as they were.

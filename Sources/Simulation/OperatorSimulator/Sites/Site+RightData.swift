@@ -98,7 +98,7 @@ extension Site {
             if own(past) != own(leader.story) {
                 report(
                     SiteChecker.data,
-                    "after rewind \(request.id), the keys are not those of revision \(request.revision)"
+                    "rewind \(request.id) did not bring the keys of revision \(request.revision)"
                 )
             }
         }

@@ -115,10 +115,12 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// A member has opened its data.
     func starts(_ process: SimulatedProcess, _ replica: Replica) {
         if let known = world.history.timelines[replica.clusterID] {
-            for running in machine.processes.compactMap(\.replica) { world.history.observe(running) }
+            for running in machine.processes.compactMap(\.replica) {
+                world.history.observe(running)
+            }
             guard process.minor < known.story.version else { return }
             let versions = "3.\(process.minor) in a cluster of 3.\(known.story.version)"
-            return report(SiteChecker.versions, "\(process.name) was started as etcd \(versions)")
+            return report(SiteChecker.versions, "\(process.name) started as \(versions)")
         }
         var origin = Timeline.Origin.empty
         if let data = seeds[replica.clusterID] {

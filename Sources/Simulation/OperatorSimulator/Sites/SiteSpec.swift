@@ -62,6 +62,7 @@ struct SiteSpec {
     var text: String {
         func store(_ path: String) -> String { "store: { file: { path: \(path) } }" }
         let base = restore?.backup == nil ? ", from: { backup: latest }" : ""
+        let request = restore.map { "{ \($0.text)\(base), allowOldUsers: true }" }
         let standby = follows.map { "{ cluster: world, \(store($0)), promote: \(promotes) }" }
         return """
             apiVersion: etcd-operator.dev/v1alpha1
@@ -81,7 +82,7 @@ struct SiteSpec {
                 \(stores.count > 1 ? "secondary: { \(store(stores[1])) }" : "# one store")
                 continuous: { enabled: \(isContinuous), flushInterval: 10s }
                 retention: { policy: KeepLast, keepLast: 3 }
-              \(restore.map { "restore: { \($0.text)\(base), allowOldUsers: true }" } ?? "# no restore")
+              \(request.map { "restore: \($0)" } ?? "# no restore")
               \(standby.map { "standby: \($0)" } ?? "# no standby")
 
             """
