@@ -6,19 +6,19 @@ package import Machine
 import Planning
 import StateFiles
 
-/// Takes one backup of a cluster that serves: copies a member's database, finds out what it holds,
-/// stores it, reads it back, and lets old ones go.
+/// Takes one backup of a running cluster: copies a member's database, inspects it, uploads it,
+/// reads it back, and prunes old backups.
 ///
-/// It is a program of its own (`etcd-operator backup create`), for people as for the operator, so
-/// that a store that hangs and a database of any size cost the operator nothing.
+/// It runs as a separate process (`etcd-operator backup create`), for users and the operator alike,
+/// so that a hung store or a large database does not affect the operator.
 package struct BackupJob: Sendable {
     package struct Order: Sendable {
         package var cause = Backup.Cause.manual
         /// See `Backup.isAutomatic`.
         package var isAutomatic = false
-        /// Whoever else has written backups of this cluster is gone.
+        /// Take ownership of the backup location: any other operator that wrote there is gone.
         package var seizes = false
-        /// The name of the `EtcdBackup` that asks for it.
+        /// The name of the `EtcdBackup` that requested the backup.
         package var request: String?
 
         package init() {}
@@ -30,7 +30,7 @@ package struct BackupJob: Sendable {
     private let throttle = Throttle()
     private let report: @Sendable (String) -> Void
 
-    /// - Parameter report: Told what is being done, a few times a second at most.
+    /// - Parameter report: Receives progress messages, at most a few per second.
     package init(
         of cluster: ClusterDirectory,
         memberBinary: String?,
@@ -42,8 +42,7 @@ package struct BackupJob: Sendable {
         self.report = report
     }
 
-    /// Returns the backup when the store has it whole. What went wrong is remembered for the
-    /// status as well.
+    /// Returns the backup once it is completely stored. A failure is also recorded for the status.
     package func run(_ order: Order) async throws(OperatorError) -> Backup {
         guard let record = try cluster.record(), record.phase == .bootstrapped else {
             throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
@@ -70,7 +69,7 @@ package struct BackupJob: Sendable {
             memory.failure = error.description
             memory.lacksSpace = error.lacksSpace
             try directory.save(memory)
-            // What only waits for the store is stored by the next try.
+            // After a store error, keep a packed backup for the next attempt to upload.
             if error.code != .store { try? clean() } else { try? cleanUnlessPacked() }
             throw error
         }
@@ -95,13 +94,13 @@ package struct BackupJob: Sendable {
                     contents: contents
                 )
             }
-            // What a backup has failed for may still be so.
+            // Keep the error of a failed backup: its cause may persist.
             if memory.failures == 0 { memory.failure = nil }
         } catch {
             memory.tried = host.clocks.wallNow()
             if memory.failures == 0 { memory.failure = error.description }
         }
-        // A store may take its time, and must not keep out who wants a backup meanwhile.
+        // Lock only after listing, so that a slow store does not block a backup.
         guard try cluster.record()?.uid == record.uid else { return }
         let lock: any DiskLock
         do throws(OperatorError) {
@@ -111,7 +110,7 @@ package struct BackupJob: Sendable {
             return
         }
         defer { lock.release() }
-        // Of one that was killed while it copied.
+        // Remove the leftovers of a job that was killed while copying.
         try cleanUnlessPacked()
         // A backup that ran meanwhile has recorded a newer listing.
         guard directory.memory() == before else { return }
@@ -203,7 +202,7 @@ package struct BackupJob: Sendable {
         let series = try BackupSeries(of: record.cluster, spec)
         tell("listing backups in \(series.place)")
         let contents = try list(series, record, &memory, isEmptied: order.seizes)
-        // It was taken before what was known of that here got lost.
+        // The request was already fulfilled, but the local record of that was lost.
         if let request = order.request,
             let taken = contents.backups.first(where: { $0.request == request })
         {
@@ -213,7 +212,7 @@ package struct BackupJob: Sendable {
         defer { memory.note(targets) }
         let fence = try passFence(order, of: record, series, contents, &targets, &memory)
         memory.fence = fence
-        // The store was emptied, or another operator has let go what is not there.
+        // The store was emptied, or another operator pruned the missing backups.
         if order.seizes { memory.forgetLost() }
         try directory.save(memory)
 
@@ -229,12 +228,12 @@ package struct BackupJob: Sendable {
         let unsaved = try await storeSafety(record, fence, ring, &targets)
 
         let broken = try brokenOff(order, fence, ring)
-        // Whatever the log needs from here on this backup may not have.
+        // This backup may not satisfy a later request from the delta log for a full backup.
         let need = broken == nil ? LogDirectory(of: directory).observation()?.need : nil
         let (backup, object) =
             if let broken { broken } else { try await prepare(order, record, fence, ring) }
         defer { object.close() }
-        // The key that will be there when it is needed is the one that is there now.
+        // Reload the keys: verification must use those that a restore would find.
         let keys = try spec.keyRing()
         let isOurs = try storing { () throws(StoreError) in
             try targets.admits(fence)
@@ -306,20 +305,20 @@ package struct BackupJob: Sendable {
         memory.survey(contents, of: record)
     }
 
-    /// What the store was away for when it was to be stored, if it is still worth it. A person who
-    /// asks for a backup wants one of now.
+    /// Returns the spooled backup whose upload failed, if it is still usable. Manual backups are
+    /// never resumed: the user expects current data.
     private func brokenOff(
         _ order: Order,
         _ fence: Fence,
         _ ring: KeyRing
     ) throws(OperatorError) -> (Backup, any DiskFile)? {
         let disk = directory.disk
-        // One that cannot be read is taken anew.
+        // If the manifest is unreadable, a new backup is taken.
         let known = try? StateFile.load(Backup.self, at: directory.spool + "/backup.json", on: disk)
         if let backup = known ?? nil, order.cause == .scheduled || order.request != nil,
             backup.cause == order.cause, backup.request == order.request,
             backup.lineage == fence.lineage, backup.epoch == fence.epoch,
-            // It may have been packed before there was a key.
+            // It may have been packed before an encryption key was configured.
             backup.keyID == ring.sealingKey,
             host.clocks.wallNow().since(backup.time) < BackupJob.patience
         {
@@ -334,10 +333,10 @@ package struct BackupJob: Sendable {
         return nil
     }
 
-    /// For so long a backup that could not be stored is tried again.
+    /// How long a failed upload of a backup is retried.
     private static let patience = Duration.seconds(3 * 3600)
 
-    /// Everything before the store is told anything: the object in the spool, and its manifest.
+    /// Creates the backup object and its manifest in the spool, ready for upload.
     private func prepare(
         _ order: Order,
         _ record: ClusterRecord,
@@ -355,7 +354,7 @@ package struct BackupJob: Sendable {
         let path = "\(directory.spool)/\(name).db"
         let snapshot = try onDisk { () throws(DiskError) in try directory.disk.open(path, .create) }
         defer { snapshot.close() }
-        // What changes from here on the copy may not have, and no watch tells (safety rule 25).
+        // The snapshot may miss later auth changes, and no watch reports them (safety rule 25).
         let client = members.connect(to: source.url)
         let authRevision = await client.authRevision()
         await client.close()
@@ -416,7 +415,7 @@ package struct BackupJob: Sendable {
         )
         if order.isAutomatic { backup.isAutomatic = true }
         backup.authRevision = authRevision == 0 ? nil : authRevision
-        // By now whoever saves changes has found out.
+        // By now the delta job has detected any divergence.
         let log = LogDirectory(of: directory).observation()
         if log?.isAstray == true, log?.incarnation == record.incarnation { backup.isAstray = true }
         try onDisk { [backup] () throws(DiskError) in
@@ -435,7 +434,7 @@ package struct BackupJob: Sendable {
         }
     }
 
-    /// Removes what no backup will go on with: members may need the room.
+    /// Clears the spool unless it holds a resumable backup: members may need the space.
     private func cleanUnlessPacked() throws(OperatorError) {
         let isPacked = try onDisk { () throws(DiskError) in
             try directory.disk.status(directory.spool + "/backup.json") != nil
@@ -461,7 +460,8 @@ package struct BackupJob: Sendable {
 }
 
 extension EtcdCluster {
-    /// What a backup says of its cluster. Manifests are not sealed, and a URL may hold a secret.
+    /// The resource as stored in a manifest. Manifests are unencrypted, and a restore URL may
+    /// contain a secret.
     var toKeep: EtcdCluster {
         var cluster = self
         cluster.status = nil

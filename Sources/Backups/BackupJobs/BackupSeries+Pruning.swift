@@ -45,21 +45,21 @@ extension BackupSeries {
         for name in gone { contents.problems[name] = nil }
     }
 
-    /// Of a cluster that had the name before only that goes which somebody has deleted.
+    /// For an earlier cluster of the same name, purges only explicitly deleted backups.
     private func purgeDeleted(
         of uid: String,
         for record: ClusterRecord,
         at now: Timestamp
     ) throws(StoreError) {
         var former = try contents(of: uid)
-        // Somebody may put a manifest back that is missing.
+        // A user may still put a missing manifest back.
         if !former.unfinished.isEmpty { (former.deltas, former.damagedDeltas) = ([], []) }
         former.unfinished = []
         if let name = record.backupToGoBackTo(at: now) { former.deleted[name] = nil }
         _ = try purge(former, at: now)
     }
 
-    /// What the cluster has gone back to may have been about to go.
+    /// Undeletes the backup that the cluster was restored from, if marked before the restore.
     private func keepRestored(
         by record: ClusterRecord,
         in contents: inout Contents
@@ -74,7 +74,7 @@ extension BackupSeries {
 }
 
 extension BackupSeries.Contents {
-    /// A clock that is ahead would make all of them old (safety rule 30).
+    /// Capped at the newest timestamp: a fast clock would expire all backups (safety rule 30).
     var now: Timestamp { min(host.clocks.wallNow(), newest ?? host.clocks.wallNow()) }
 
     func verdicts(on backups: [Backup], for record: ClusterRecord, store: Int, at now: Timestamp)

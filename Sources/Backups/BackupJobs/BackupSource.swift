@@ -14,11 +14,11 @@ struct BackupSource: Sendable {
     let url: String
     let version: String
     let dbSize: Int64
-    /// Others that serve, whose data can be compared with its.
+    /// The other serving voters, whose hashes can be compared with this member's.
     private let witnesses: [(name: String, url: String)]
 
-    /// Whoever has least to do: a voter that serves, the leader only where it is alone. Nobody of
-    /// whose data there is a doubt (safety rule 19).
+    /// Chooses the least loaded member: a serving voter, and the leader only if no follower
+    /// qualifies. Never chooses a member suspected of corruption (safety rule 19).
     static func choose(
         of record: ClusterRecord,
         _ members: any JobMembers
@@ -42,7 +42,8 @@ struct BackupSource: Sendable {
         let newest = HashComparison.revision(among: serving.compactMap(\.1.probe.revision)) ?? 0
         var chosen: (ClusterRecord.Member, MemberLook)?
         for (voter, look) in followers.reversed() + serving where chosen == nil {
-            // All others would confirm the copy of one that has stopped taking writes.
+            // Skip a member that stopped applying writes: the others would confirm its stale
+            // snapshot.
             let url = voter.clientURL
             let reached = try? await members.revision(of: url, look.probe, expecting: newest)
             if let reached, reached >= newest { chosen = (voter, look) }
@@ -61,9 +62,9 @@ struct BackupSource: Sendable {
         )
     }
 
-    /// Asks the member whether the copy holds what it does, and another whether that has the same.
-    /// Returns who the other was; nil where nobody could tell, because it is alone or the history
-    /// is gone already.
+    /// Compares the snapshot's hash with the source member's, and that with another voter's.
+    /// Returns that voter's name; nil if no comparison was possible, such as with a single member
+    /// or after a compaction.
     func confirm(
         _ copy: SnapshotFacts,
         _ members: any JobMembers
@@ -76,7 +77,7 @@ struct BackupSource: Sendable {
         } catch {
             return nil
         }
-        // It may have been compacted since.
+        // The member may have compacted since the snapshot.
         guard own.compactRevision != copy.compactRevision || own.hash == copy.hash else {
             throw OperatorError(
                 .refused,
@@ -88,7 +89,7 @@ struct BackupSource: Sendable {
         for (index, witness) in witnesses.enumerated() {
             var answer = firstAnswer
             if index > 0 { answer = await witnessHash(at: revision, of: witness.url, members) }
-            // One that cannot answer now leaves it to the next.
+            // If this voter has no comparable hash, try the next.
             guard let other = answer, other.compactRevision == own.compactRevision else { continue }
             guard other.hash == own.hash else {
                 throw OperatorError(

@@ -2,14 +2,14 @@ import ClusterAPI
 import Controller
 import Synchronization
 
-/// Keeps what is told of a long work to a few times a second.
+/// Limits the progress messages of a long operation to a few per second.
 final class Pace: Sendable {
     private let last = Mutex<Duration?>(nil)
     private static let pause = Duration.milliseconds(500)
 
-    /// `storing and verifying 12.0 MiB of 40.0 MiB`; nil when something was told a moment ago.
+    /// Returns `storing and verifying 12.0 MiB of 40.0 MiB`, say; nil if no message is due yet.
     ///
-    /// - Parameter total: Nil where nobody knows how much there will be.
+    /// - Parameter total: Nil if the total size is unknown.
     func text(_ what: String, _ done: Int64, of total: Int64?) -> String? {
         let now = host.clocks.monotonicNow()
         let isDue = last.withLock { last in

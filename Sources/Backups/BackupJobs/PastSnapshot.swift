@@ -5,12 +5,12 @@ import DiskIO
 package import Machine
 import StateFiles
 
-/// A cluster's keyspace as it was at some moment, for whoever wants to look into it.
+/// A cluster's keyspace at a past point in time, for inspection.
 package struct PastSnapshot {
     /// `latest`, a backup's name, a revision, a time, or `NAME+N`: N revisions after a backup.
     package struct Moment: Hashable, Sendable {
         package var wanted = ClusterSpec.Restore()
-        /// How many revisions after the backup that is named; nil: the backup itself.
+        /// The number of revisions after the named backup; nil for the backup itself.
         package private(set) var distance: Int64?
 
         package init(_ text: String) {
@@ -32,7 +32,7 @@ package struct PastSnapshot {
             (wanted.backup, self.distance) = (parts[0], distance)
         }
 
-        /// What is wanted, once it is known which revision the backup has that is named.
+        /// Returns the restore target, given the revision of the named backup.
         package func restore(from revision: Int64) throws(OperatorError) -> ClusterSpec.Restore {
             guard let distance else { return wanted }
             guard wanted.backup != "latest" else {
@@ -53,16 +53,16 @@ package struct PastSnapshot {
     }
 
     package let backup: Backup
-    /// Nil where that is all that is asked for.
+    /// The target in the delta log; nil if the backup alone is enough.
     package let target: LogTarget?
     private let contents: BackupSeries.Contents
     private let series: BackupSeries
     private let spec: ClusterSpec.Backup
 
     /// - Parameters:
-    ///   - contents: What the series has.
-    ///   - uid: Tells the cluster from others of its name; nil where nothing is known of it here.
-    ///   - known: What is kept of it here, likewise.
+    ///   - contents: The listing of the series.
+    ///   - uid: Distinguishes clusters of the same name; nil if the cluster is unknown locally.
+    ///   - known: The cluster's local state directory; nil if it is unknown locally.
     ///   - uploaded: `ClusterDirectory.lastUpload`, from before `contents` was listed.
     init(
         at moment: Moment,
@@ -85,7 +85,7 @@ package struct PastSnapshot {
         (self.contents, self.series, self.spec) = (contents, series, spec)
     }
 
-    /// The same, with a look at the store.
+    /// Lists the backup store and resolves `moment` against the listing.
     package init(
         at moment: Moment,
         of cluster: ClusterName,
@@ -99,7 +99,7 @@ package struct PastSnapshot {
         try self.init(at: moment, in: contents, series, spec, uid: uid, known, uploaded: uploaded)
     }
 
-    /// For people.
+    /// A name for use in messages.
     package var name: String {
         target.map { "revision \($0.revision)" } ?? "backup \(backup.name)"
     }
@@ -138,12 +138,12 @@ package struct PastSnapshot {
         try checkForGap()
     }
 
-    /// Writes it as the snapshot file that etcd's own programs read.
+    /// Writes the keyspace as a snapshot file that etcd's tools can read.
     ///
     /// - Parameters:
-    ///   - path: A file that does not exist. After a failure there is none. Beside it is `workPath`
-    ///     for as long as it takes, which must not exist either.
-    ///   - memberBinary: Nil: `etcd-member` beside this program.
+    ///   - path: Must not exist, and is removed on failure. The temporary directory `workPath` next
+    ///     to it must not exist either.
+    ///   - memberBinary: Nil selects the `etcd-member` next to this binary.
     package func write(
         to path: String,
         memberBinary: String? = nil,
@@ -153,7 +153,7 @@ package struct PastSnapshot {
         let ring = try spec.keyRing()
         let work = PastSnapshot.workPath(of: path)
         let file = try onDisk { () throws(DiskError) in
-            // What somebody has left there would count as changes of this cluster.
+            // Leftover files there would be applied as changes of this cluster.
             guard try disk.status(work) == nil else {
                 throw DiskError(.alreadyExists, "create", work, reason: "it already exists")
             }
@@ -175,7 +175,7 @@ package struct PastSnapshot {
             let tools = try host.snapshots(memberBinary)
             try await target.apply(to: path, series, spec, in: work, on: disk, tools) { tell($0) }
         } catch {
-            // Half of it would look like all.
+            // A partial file could be mistaken for a complete one.
             try? disk.remove(path)
             try? disk.removeAll(work)
             throw error

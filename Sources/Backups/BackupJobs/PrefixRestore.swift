@@ -7,30 +7,29 @@ import FoundationEssentials
 package import Machine
 import StateFiles
 
-/// Puts some ranges of keys back to what they were at another moment, as new writes to the cluster
-/// that serves.
+/// Restores key ranges to an earlier point in time through new writes to the running cluster.
 package struct PrefixRestore {
-    /// What is to be done with one key; a line of `etcd-member snapshot diff -w json`.
+    /// The change to one key; a line of `etcd-member snapshot diff -w json`.
     package struct Change: Hashable, Sendable, Decodable {
-        /// `+`: it is put back, `~`: it gets its value back, `-`: it was not there and goes.
+        /// `+`: recreate the key, `~`: restore its value, `-`: delete it, as it did not exist then.
         let change: String
         let key: Data
         let after: Data?
-        /// When what is there was written; nil: nothing is there.
+        /// The key's current mod revision; nil if the key does not exist.
         let modRevision: Int64?
-        /// That of the key, now or then. Whoever keeps it alive sees to the key, which goes by
-        /// itself without him: it is neither removed nor put back for ever.
+        /// The key's current or past lease. The lease holder manages such a key, which expires
+        /// without it, so the key is neither deleted nor restored as a permanent key.
         let lease: Int64?
     }
 
-    /// How many keys became what they were, and how many did not.
+    /// Counts of the restored, deleted and skipped keys.
     package struct Outcome: Hashable, Sendable {
         var restored = 0
         var removed = 0
-        /// Somebody has written or removed them since they were looked at.
+        /// Keys that were written or deleted after the comparison.
         var changed = 0
         var leased = 0
-        /// The cluster does not take so much at once any more.
+        /// Keys that exceed the cluster's current request size limit.
         var tooLarge = 0
     }
 
@@ -40,12 +39,12 @@ package struct PrefixRestore {
     private let endpoint: String
     private let spans: [KeySpan]
 
-    /// Looks at what is there, and finds out what has to change. Nothing is written.
+    /// Compares the current keys with the past ones. Writes nothing to the cluster.
     ///
     /// - Parameters:
     ///   - spans: Sorted, not overlapping, and at least one.
     ///   - scope: Describes them after "no key", such as `had prefix /a/`.
-    ///   - folder: For what is needed meanwhile; it may be gone when this has returned.
+    ///   - folder: A directory for temporary files; it may be removed once this returns.
     package init(
         of cluster: ClusterDirectory,
         to past: PastSnapshot,
@@ -58,7 +57,7 @@ package struct PrefixRestore {
         self.spans = spans
         let present = try PresentSnapshot(of: cluster)
         let (now, then) = (folder + "/now.db", folder + "/then.db")
-        // First, for the store may take its time: what is written after the other copy stays.
+        // Fetch first, as the store may be slow: keys written after the live snapshot are skipped.
         try await past.write(to: then, tell: tell)
         endpoint = try await present.write(to: now, tell: tell)
         tell("comparing keys")
@@ -75,7 +74,7 @@ package struct PrefixRestore {
         }
     }
 
-    /// A text that all of the keys begin with.
+    /// The longest UTF-8 prefix that all keys in `spans` share.
     private static func prefix(of spans: [KeySpan]) -> String {
         var bytes = spans[0].start.prefix { $0 != 0 }
         func coversAll(_ outer: KeySpan) -> Bool { KeySpan.merging([outer] + spans) == [outer] }
@@ -90,7 +89,8 @@ package struct PrefixRestore {
         return ""
     }
 
-    /// How many keys were not there then; nil where none of them goes, or another one was there.
+    /// The number of keys that did not exist at the target time; nil if none would be deleted, or
+    /// if any change restores a value.
     private func countOfRemovals() throws(OperatorError) -> Int64? {
         var (count, removesAny) = (Int64(0), false)
         var reader = reader()
@@ -102,7 +102,7 @@ package struct PrefixRestore {
         return removesAny ? count : nil
     }
 
-    /// Nothing was there then: more likely the moment or the prefix is not the one that was meant.
+    /// Refuses a restore of ranges that were empty: the time or the prefix is probably wrong.
     private func refuseToEmpty(
         _ scope: String,
         _ removed: Int64,
@@ -131,7 +131,7 @@ package struct PrefixRestore {
         }
     }
 
-    /// Every change, in the order of keys.
+    /// Returns a reader of all changes, in key order.
     package func reader() -> ChangeReader { ChangeReader(changes, spans) }
 
     /// Takes a full backup, which has every value that `apply` overwrites. Returns its name; nil if
@@ -155,7 +155,7 @@ package struct PrefixRestore {
         }
     }
 
-    /// Writes all of them, some at a time. A key that somebody has written since stays as it is.
+    /// Applies all changes in batches. Skips keys that were modified after the comparison.
     package func apply(tell: (String) -> Void) async throws(OperatorError) -> Outcome {
         let client = client()
         var outcome = Outcome()
@@ -168,7 +168,7 @@ package struct PrefixRestore {
         return outcome
     }
 
-    /// Together if that can be, otherwise each by itself.
+    /// Writes the group in one transaction, falling back to one per key.
     private func put(
         _ group: [Change],
         _ client: any JobClient,
@@ -185,7 +185,7 @@ package struct PrefixRestore {
 
     private func client() -> any JobClient { host.members(cluster).connect(to: endpoint) }
 
-    /// What goes into one transaction; nil at the end.
+    /// Returns the changes for the next transaction; nil at the end.
     private func nextGroup(
         _ reader: inout ChangeReader,
         _ outcome: inout Outcome
@@ -205,16 +205,16 @@ package struct PrefixRestore {
         return group.isEmpty ? nil : group
     }
 
-    /// etcd takes 128 in one transaction, and 1.5 MiB, unless it is told otherwise.
+    /// etcd's default limits are 128 operations and 1.5 MiB per transaction.
     private static let mostOperations = 100
     private static let mostBytes = 1 << 18
 
-    /// What came of a transaction. Either all of it is written or nothing.
+    /// The result of a transaction, which is atomic.
     private enum Answer {
         case done
-        /// One of the keys was written since.
+        /// One of the keys was modified after the comparison.
         case outdated
-        /// It is more than the member takes at once.
+        /// The request exceeds the member's limit.
         case tooLarge
     }
 
@@ -227,7 +227,7 @@ package struct PrefixRestore {
             var compare = Compare()
             compare.key = change.key
             (compare.target, compare.result) = (.mod, .equal)
-            // That of a key that is not there is 0.
+            // A missing key has mod revision 0.
             compare.modRevision = change.modRevision ?? 0
             request.compare.append(compare)
             var operation = RequestOp()
@@ -265,7 +265,7 @@ package struct ChangeReader {
         self.spans = spans
     }
 
-    /// The next one; nil at the end.
+    /// Returns the next change; nil at the end.
     package mutating func next() throws(OperatorError) -> PrefixRestore.Change? {
         while true {
             if let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
@@ -294,7 +294,7 @@ extension PrefixRestore.Change {
 }
 
 extension PrefixRestore.Change: CustomStringConvertible {
-    /// On one line, and without orders to a terminal.
+    /// A single line, with terminal control characters escaped.
     package var description: String {
         let name = String(decoding: key, as: UTF8.self).debugDescription.dropFirst().dropLast()
         return "\(change) \(name)\(isLeased ? " (skipped: has or had a lease)" : "")"

@@ -4,7 +4,7 @@ package import Machine
 import Planning
 import StateFiles
 
-/// What a cluster holds now, as the member has it that has least to do.
+/// A cluster's current keyspace, read from the least loaded member.
 package struct PresentSnapshot {
     private let cluster: ClusterDirectory
     private let record: ClusterRecord
@@ -17,10 +17,9 @@ package struct PresentSnapshot {
         self.record = record
     }
 
-    /// Writes it as the snapshot file that etcd's own programs read. Returns that member's client
-    /// URL.
+    /// Writes a snapshot file that etcd's tools can read. Returns the source member's client URL.
     ///
-    /// - Parameter path: A file that does not exist. After a failure there is none.
+    /// - Parameter path: Must not exist, and is removed on failure.
     package func write(
         to path: String,
         tell: (String) -> Void
@@ -43,7 +42,7 @@ package struct PresentSnapshot {
                 }
             }
         } catch {
-            // Half of it would look like all.
+            // A partial file could be mistaken for a complete one.
             try? disk.remove(path)
             throw error
         }

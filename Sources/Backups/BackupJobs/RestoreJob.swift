@@ -7,10 +7,9 @@ package import Planning
 import StateFiles
 import SystemClock
 
-/// Fetches the snapshot that a restore begins with, and finds out that it is whole, while the
-/// members serve on.
+/// Fetches and verifies the snapshot for a restore while the members keep serving.
 ///
-/// It is a program of its own, as `BackupJob` is. What it leaves is `restore/state.json`.
+/// Like `BackupJob`, it runs as a separate process. It writes its result to `restore/state.json`.
 package struct RestoreJob: Sendable {
     private let state: StateDirectory
     let cluster: ClusterDirectory
@@ -21,7 +20,7 @@ package struct RestoreJob: Sendable {
     private let stopOrphans: StopOrphans
     private let pace = Pace()
 
-    /// Ends the processes that one which is gone has left, with data below a folder.
+    /// Stops orphaned processes whose data is under the given directory.
     package typealias StopOrphans =
         @Sendable (_ folder: String) async throws(OperatorError) -> Void
 
@@ -43,7 +42,7 @@ package struct RestoreJob: Sendable {
         self.stopOrphans = stopOrphans
     }
 
-    /// - Parameter memberBinary: Nil: `etcd-member` beside this program.
+    /// - Parameter memberBinary: Nil selects the `etcd-member` next to this binary.
     package init(
         of cluster: ClusterName,
         in state: StateDirectory,
@@ -78,7 +77,7 @@ package struct RestoreJob: Sendable {
         var prepared = PreparedRestore(wanted, tried: clocks.wallNow())
         let last = cluster.preparedRestore()
         if let last, last.answers(wanted),
-            // What failed when data was lost before says nothing about this time.
+            // Failures during an earlier data loss do not count towards this one.
             prepared.tried.since(last.tried) < .seconds(3600)
         {
             prepared.failures = last.failures
@@ -98,8 +97,8 @@ package struct RestoreJob: Sendable {
         }
     }
 
-    /// Removes what a try has fetched that failed: members need the room, and nobody may ask for
-    /// another. What its tools have said stays.
+    /// Removes the files of a failed attempt: members need the space, and there may be no retry.
+    /// Keeps the tools' logs.
     private func drop(_ prepared: PreparedRestore) {
         let work = ["deltas", "download", "past.db", "past.db.part"].map { "work/\($0)" }
         for name in ["snapshot-\(prepared.tried.fileName).db"] + work {
@@ -123,7 +122,7 @@ package struct RestoreJob: Sendable {
         let (source, past) = try RestoreSearch(state, cluster).source(of: wanted, record)
         if case .nothing = source { return }
         prepared.past = past
-        // An etcd that an earlier try has left may still use its copy (safety rule 12).
+        // An etcd left by an earlier attempt may still use its copy (safety rule 12).
         try await stopOrphans(place.path)
         try clean(of: record)
         let name = "snapshot-\(prepared.tried.fileName).db"
@@ -160,7 +159,7 @@ package struct RestoreJob: Sendable {
                 "\(prepared.source) does not match the hash in its manifest"
             )
         }
-        // After the check, during which the disk has been writing.
+        // Sync after the check, so that writeback overlaps with it.
         try onDisk { [unsynced] () throws(DiskError) in try unsynced?.sync() }
         unsynced?.close()
         unsynced = nil
@@ -248,8 +247,8 @@ package struct RestoreJob: Sendable {
         }
     }
 
-    /// Removes what earlier tries have left. A restore may begin at any moment with what was
-    /// fetched before: that stays.
+    /// Removes the leftovers of earlier attempts. Keeps already prepared snapshots, which a restore
+    /// may start using at any time.
     private func clean(of record: ClusterRecord?) throws(OperatorError) {
         try DataClaim(data: place.path + "/work/data", on: cluster.disk).release()
         let used = [cluster.preparedRestore(), record?.recovery?.restore]
@@ -355,8 +354,8 @@ package struct RestoreJob: Sendable {
         return try SnapshotTrailer.isThere(in: target, named: name)
     }
 
-    /// Makes a snapshot of all that a member's data directory holds, which stays as it is. Returns
-    /// whether the snapshot has its checksum.
+    /// Creates a snapshot of everything in a member's data directory, without modifying the
+    /// directory. Returns whether the snapshot has its checksum.
     private func salvage(
         _ data: String,
         _ record: ClusterRecord?,
@@ -389,7 +388,7 @@ package struct RestoreJob: Sendable {
         return salvaged.hasHash
     }
 
-    /// The program that can read what a member has stored; nil for one of ours.
+    /// The etcd binary that can read the data directory; nil if `etcd-member` wrote it.
     private func etcd(for data: String, _ record: ClusterRecord?) throws(OperatorError) -> String? {
         let database = data + "/member/snap/db"
         let isEtcd = try onDisk { () throws(DiskError) in try cluster.disk.status(database) != nil }
@@ -409,11 +408,11 @@ package struct RestoreJob: Sendable {
         )
     }
 
-    /// Bytes that are still to come, and what saves the present data. To find that out once all
-    /// members are stopped would be too late.
+    /// Checks for free space for `size` more bytes and for saving the current data. Running out
+    /// after all members have been stopped would be too late.
     private func checkRoom(toCome size: Int64) throws(DiskError) {
         var largest: Int64 = 0
-        // A recovery that waits for this has saved it already.
+        // A recovery that is waiting for this job may have saved the current data already.
         if (try? cluster.record())?.recovery?.salvaged == nil {
             for data in try memberData() where try cluster.disk.status(data) != nil {
                 largest = max(largest, try cluster.disk.size(of: data))
@@ -434,14 +433,14 @@ extension ClusterDirectory {
     /// Where restores are prepared.
     package var restorePlace: WorkPlace { WorkPlace(path: path + "/restore", disk: disk) }
 
-    /// Removes what was fetched for a restore, unless somebody is at it.
+    /// Removes the files fetched for a restore, unless a restore job is running.
     package func dropPreparedRestore() throws(OperatorError) {
-        // A restore that has just ended has removed it all, and nobody waits for one that goes on.
+        // A finished restore has already removed everything. Do not wait for a running job.
         guard preparedRestore() != nil, restorePlace.underWay() == nil else { return }
         try onDisk { () throws(DiskError) in
             guard let lock = try restorePlace.enter() else { return }
             defer { lock.release() }
-            // Without this nobody looks for the rest.
+            // Remove the state file first: without it, nothing refers to the other files.
             try disk.remove(restorePlace.path + "/state.json")
             for name in try disk.list(restorePlace.path) where name.hasPrefix("snapshot") {
                 try disk.remove("\(restorePlace.path)/\(name)")
@@ -450,7 +449,7 @@ extension ClusterDirectory {
         }
     }
 
-    /// What was fetched for a restore last. One that cannot be read is fetched again.
+    /// The most recently prepared restore; nil if unreadable, so that it is fetched again.
     package func preparedRestore() -> PreparedRestore? {
         try? StateFile.load(PreparedRestore.self, at: path + "/restore/state.json", on: disk)
     }

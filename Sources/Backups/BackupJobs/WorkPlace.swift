@@ -4,16 +4,16 @@ import DiskIO
 import Machine
 import StateFiles
 
-/// A folder in which one process works at a time, and others see how far it is:
+/// A directory that one process at a time works in, and where others can read its progress:
 ///
-///     lock        held by whoever is at work
-///     progress    what is being done, as one line
+///     lock        held by the working process
+///     progress    the current activity, as one line
 package struct WorkPlace: Sendable {
     let path: String
     let disk: any Disk
 
-    /// Keeps everybody else out until the lock is released, or this process ends. Nil while
-    /// another is at work.
+    /// Takes the exclusive lock, held until it is released or this process exits. Returns nil if
+    /// another process holds it.
     func enter() throws(DiskError) -> (any DiskLock)? {
         var tries = 0
         while true {
@@ -24,19 +24,19 @@ package struct WorkPlace: Sendable {
             } catch {
                 guard error.kind == .locked else { throw error }
             }
-            // Whoever only looks whether it is held holds it for a moment.
+            // Retry, because a process that only probes the lock holds it briefly.
             if tries == 10 { return nil }
             host.block(.milliseconds(20))
         }
     }
 
-    /// The same, for whoever cannot go on without it.
+    /// Like `enter`, but throws if another process holds the lock.
     func hold(_ others: @autoclosure () -> String) throws(OperatorError) -> any DiskLock {
         if let lock = try onDisk({ () throws(DiskError) in try enter() }) { return lock }
         throw OperatorError(.locked, others(), at: path, remedy: "wait for it to finish")
     }
 
-    /// What is being done; nil when nobody does anything.
+    /// The current activity; nil if no process holds the lock.
     package func underWay() -> String? {
         do throws(DiskError) {
             if try disk.status(path) != nil { try disk.lock(path + "/lock").release() }

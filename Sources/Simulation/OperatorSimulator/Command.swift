@@ -1,16 +1,16 @@
 import StateFiles
 
-/// What an entry of a simulated member's log asks for.
+/// The command in an entry of a simulated member's log.
 package enum Command: Hashable {
     /// A leader's first entry.
     case nothing
     case put(key: String, value: String)
     case add(UInt64, url: String, isLearner: Bool)
-    /// A member tells its name, once it has started.
+    /// A member publishes its name after starting.
     case name(UInt64, String)
     case promote(UInt64)
     case remove(UInt64)
-    /// A restored cluster goes on from here.
+    /// Sets the revision from which a restored cluster continues.
     case begin(revision: Int64)
     case delete(key: String)
     /// Replaces all users and roles.
@@ -18,7 +18,7 @@ package enum Command: Hashable {
     /// Sets the cluster's minor version, and the one that it is being downgraded to.
     case version(Int, downgrade: Int?)
 
-    /// A restore keeps it.
+    /// Whether a restore preserves this command.
     var isData: Bool {
         switch self {
         case .put, .delete, .auth: true
@@ -26,7 +26,7 @@ package enum Command: Hashable {
         }
     }
 
-    /// It changes who the members are.
+    /// Whether this command changes the membership.
     var isReconfiguration: Bool {
         switch self {
         case .add, .promote, .remove: true
@@ -36,7 +36,7 @@ package enum Command: Hashable {
 }
 
 extension Command {
-    /// As it stands in the log.
+    /// The encoding used in log entries.
     var bytes: [UInt8] { Array(text.utf8) }
 
     private var text: String {
@@ -79,7 +79,7 @@ extension Command {
     }
 }
 
-/// Who belongs to a simulated cluster, as one member has applied it.
+/// The membership of a simulated cluster, as one member has applied it.
 package struct Roster: Hashable {
     package struct Member: Hashable {
         package let id: UInt64
@@ -88,7 +88,7 @@ package struct Roster: Hashable {
         package var isLearner: Bool
     }
 
-    /// In the order of their ids, as etcd lists them.
+    /// Sorted by ID, as etcd lists them.
     package private(set) var members: [Member] = []
     package private(set) var removed: Set<UInt64> = []
 

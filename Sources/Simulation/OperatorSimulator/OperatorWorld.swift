@@ -10,8 +10,8 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-/// A machine on which the real operator works: its planner, its observer, its executor and its
-/// state files, on a disk that loses power, with simulated members and processes.
+/// A simulated machine that runs the real operator (planner, observer, executor and state files) on
+/// a disk that can lose power, with simulated members and processes.
 final class OperatorWorld: @unchecked Sendable {  // because one thread drives the world
     let stage: Stage
     let options: OperatorOptions
@@ -23,7 +23,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// The operator's process; nil while there is none.
     private(set) var run: OperatorRun?
     private var runs = 0
-    /// Processes that the operator has started and that are no members.
+    /// Processes started by the operator, other than members.
     private var helpers: [OperatorRun] = []
     var lastProcess: Int32 = 100
     private var lastRecord = FileMemo<ClusterRecord>()
@@ -31,8 +31,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     private var isRestartDue = false
     lazy var checker = OperatorChecker(self)
 
-    // What is wrong with the world.
-    /// What the operator and new processes do not see below this folder.
+    // Injected faults.
+    /// A directory whose contents are hidden from the operator and new processes.
     var hiddenFolder: String?
     var unreadableFolder: String?
     var isFull = false
@@ -40,31 +40,31 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var caRotations = 0
     /// Data directories of members that the operator cannot reach.
     var deaf: Set<String> = []
-    /// And of those that the others cannot reach.
+    /// Data directories of members that their peers cannot reach.
     var cutOff: Set<String> = []
-    /// And of those that say the opposite of how they are.
+    /// Data directories of members that report the opposite of their real health.
     var lies: Set<String> = []
-    /// Ports that somebody else listens on.
+    /// Ports in use by unrelated processes.
     var strangePorts: Set<Int> = []
     var lostQuestions = 0
     var lostAnswers = 0
-    /// Answers take so many microseconds.
+    /// The range of response latencies, in microseconds.
     var delays = 1_000...20_000
     var wallOffset: Duration = .zero
-    /// Members that somebody else took off the list.
+    /// The number of members removed by someone other than the operator.
     var removedByOthers = 0
-    /// Their ids.
+    /// The IDs of the members removed by someone other than the operator.
     var removedByHand: Set<UInt64> = []
-    /// Members that somebody else has started and keeps running until they have left, by their data
-    /// directories: how they are started.
+    /// The arguments of externally started members, by data directory. They are kept running until
+    /// they leave the cluster.
     var guests: [String: [String]] = [:]
-    /// Voters that somebody else has added.
+    /// Unmanaged voters, added from outside the operator.
     var visitors: [Visitor] = []
     var visitorCount = 0
-    /// How members were started last, by their names.
+    /// The most recent arguments of each member, by name.
     var launches: [String: [String]] = [:]
 
-    // What the members say.
+    // State that the members report.
     var alarms: [Alarm] = []
     var sizes: [String: Int64] = [:]
     var isCompacted = false
@@ -72,16 +72,17 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var passwords: [String] = []
     static let usualSize: Int64 = 20 << 20
 
-    // What is declared.
+    // Declared resources.
     private(set) var spec: [UInt8]?
     private var specChangedAt = 0
     /// The files of declared users, by path.
     private var userSpecs: [String: (content: [UInt8], changedAt: Int)] = [:]
-    /// Some spec said that the cluster goes when its spec does.
+    /// Whether any spec has set `deletionPolicy: Delete`.
     private(set) var mayGo = false
-    /// For how long nothing has declared the cluster.
+    /// How long the cluster has had no spec.
     var absence: Duration { spec == nil ? .microseconds(stage.now - specChangedAt) : .zero }
-    /// Nothing declares it, or nothing did when the operator looked last, which may be a while ago.
+    /// Whether the spec is absent, or was so recently that the operator may not have seen it
+    /// return.
     var isUndeclared: Bool {
         spec == nil || undeclaredUntil.map { stage.now - $0 < 60_000_000 } ?? false
     }
@@ -124,7 +125,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         await stagehand.sleep(micros, on: stage)
     }
 
-    /// Lets time pass until the condition holds; false when it did not in time.
+    /// Advances time until the condition holds; returns false on timeout.
     @discardableResult
     func run(atMost micros: Int, until condition: () -> Bool = { false }) -> Bool {
         stage.run(atMost: micros) {
@@ -247,7 +248,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
 
     private static let silence = Logger(label: "world") { _ in SwiftLogNoOpLogHandler() }
 
-    /// What the operator says that it has done, and not what it meant to do.
+    /// Counts the steps that the operator reports as completed, rather than those it planned.
     private func count(_ word: Progress) {
         guard case .event(let event) = word, event.type == .normal,
             let occasion = Occasion(rawValue: "step" + event.reason)
@@ -276,7 +277,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         return plan
     }
 
-    /// The mistake of that name: who leaves is forgotten before the others know it.
+    /// The injected bug `putsAwayEarly`: trashes a member before its peers know of its removal.
     private func putAwayEarly(_ seen: Observation) {
         guard let run, case .read(let record) = seen.record else { return }
         for member in seen.members
@@ -286,7 +287,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         }
     }
 
-    /// The mistake of that name: what lies about goes out of the way.
+    /// The injected bug `clearsLeftovers`: kills all members and moves their data aside.
     private func clearLeftovers() {
         for process in processes { end(process, .signal(9)) }
         try? disk.rename(membersFolder, to: "\(root)/cleared-\(stage.now)")
@@ -300,8 +301,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         checker.forgetsJoiners()
     }
 
-    /// A second one on the same directory has to give up. True when it did; a world without a first
-    /// one has no second.
+    /// Checks that a second operator on the same state directory fails to start. Returns false if
+    /// no first operator is running.
     func tryAnotherOperator() -> Bool {
         guard run != nil else { return false }
         let other = OperatorRun(number: -1)
@@ -320,14 +321,14 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         return true
     }
 
-    /// Ends everything, so that no task is left waiting.
+    /// Stops everything, so that no task is left waiting.
     func close() {
         operatorDies("at the end of the run")
         for process in processes { end(process, .signal(9)) }
         stagehand.close()
     }
 
-    /// A user's word.
+    /// Issues a user command.
     func order(_ command: ClusterCommand) {
         guard let worker = run?.worker else { return }
         note(.ask, "`\(command.rawValue)` is requested")
@@ -360,14 +361,14 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         return true
     }
 
-    /// What the record says now, whoever can read it.
+    /// The current cluster record, regardless of whether the operator can read it.
     var record: ClusterRecord? {
         lastRecord.value(in: try? disk.read(root + "/cluster.json")) { bytes in
             bytes.flatMap { run?.cluster?.known($0) } ?? (try? directory?.record())
         }
     }
 
-    /// What the operator has said last.
+    /// The status that the operator wrote last.
     var status: ClusterStatus? {
         lastStatus.value(in: try? disk.read(root + "/status.json")) { _ in
             try? directory?.status()
@@ -378,14 +379,14 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         try? StateDirectory(existing: "/state", on: disk).cluster(Self.name)
     }
 
-    /// The next question is lost on its way.
+    /// Whether the next request is lost in transit.
     var losesQuestion: Bool {
         guard lostQuestions > 0 else { return false }
         lostQuestions -= 1
         return true
     }
 
-    /// What was asked for is done, and who asked does not learn of it.
+    /// Whether the next response is lost after its request has taken effect.
     var losesAnswer: Bool {
         guard lostAnswers > 0 else { return false }
         lostAnswers -= 1
@@ -438,7 +439,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         unreadableFolder.map { path == $0 || path.hasPrefix($0 + "/") } ?? false
     }
 
-    /// The machine loses power: of what was not synced any part may survive.
+    /// Simulates a power loss: any part of the unsynced data may survive.
     func losePower() {
         operatorDies("by a power loss")
         for helper in helpers { helper.die() }

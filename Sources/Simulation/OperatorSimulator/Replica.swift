@@ -5,10 +5,10 @@ package import Storage
 import StorageDoubles
 import SwiftProtobuf
 
-/// A simulated member while it runs: a real write-ahead log on the world's disk, and all that
-/// follows from it. What it does with others is `MemberWorld+Consensus`.
+/// A running simulated member: a real WAL on the simulated disk, and the state derived from it. Its
+/// interaction with peers is in `MemberWorld+Consensus`.
 package final class Replica {
-    /// Everything that can be known of a log.
+    /// The state that results from applying a log.
     package struct Story {
         package var roster = Roster()
         package var store: [String: String] = [:]
@@ -49,27 +49,27 @@ package final class Replica {
     package let clusterID: UInt64
     package let data: String
     private let wal: WAL
-    /// From index 1 on.
+    /// The Raft log, starting at index 1.
     private(set) var log: [Entry]
     private(set) var state: HardState
     package private(set) var applied = 0
     package private(set) var story = Story()
-    /// Whom it follows; its own id when it leads, 0 when it knows nobody.
+    /// The leader's ID, which may be its own; 0 if it knows no leader.
     package var leader: UInt64 = 0
-    /// When it heard of the leader last, in microseconds.
+    /// When it last heard from the leader, in microseconds.
     package var heardAt = 0
-    /// Rounds in a row in which too few answered.
+    /// Consecutive rounds without responses from a quorum.
     var missed = 0
-    /// Its database differs from what its log says.
+    /// Whether its database is corrupt, and so differs from its log.
     var isRotten = false
-    /// Those that somebody has asked for, by revision: what is applied stays as it is.
+    /// Cached hashes by revision; applied entries never change.
     private var hashes: [Int64: UInt32] = [:]
 
     static let segmentSize: Int64 = 4 << 20
 
     package static func folder(_ data: String) -> String { data + "/member/wal" }
 
-    /// Makes the log of a member that begins with these commands, all of them committed.
+    /// Creates a member's WAL with these commands, all committed.
     static func create(
         _ data: String,
         id: UInt64,
@@ -110,7 +110,7 @@ package final class Replica {
         try wal.sync()
     }
 
-    /// Reads what a member left.
+    /// Recovers a member from its data directory.
     package init(_ data: String, on disk: any Disk) throws(WALError) {
         let (wal, contents) = try WAL.open(
             on: disk,
@@ -129,13 +129,13 @@ package final class Replica {
         apply()
     }
 
-    /// Whose log it is.
+    /// Decodes the member and cluster IDs from WAL metadata.
     static func owner(_ metadata: [UInt8]) -> (member: UInt64, cluster: UInt64)? {
         guard let owner = try? ServerV2Metadata(serializedBytes: metadata) else { return nil }
         return (owner.nodeID, owner.clusterID)
     }
 
-    /// A log at rest, all of it taken for committed.
+    /// A WAL read offline, with all entries treated as committed.
     package struct Log {
         package let memberID: UInt64
         package let clusterID: UInt64
@@ -169,7 +169,7 @@ package final class Replica {
     /// Commands that are not committed yet.
     var pending: [Command] { log[commit...].map { Command($0.data) } }
 
-    /// Takes a newer term, and who it votes for in it.
+    /// Persists a newer term and the vote in that term.
     func promise(_ term: Term, vote: UInt64 = 0) throws(WALError) {
         state.term = term
         state.vote = NodeID(rawValue: vote)
@@ -177,9 +177,9 @@ package final class Replica {
         try wal.sync()
     }
 
-    /// Adds to the log; entries of others that stand in the way go.
+    /// Appends entries, truncating any conflicting ones.
     ///
-    /// - Parameter decided: How far the log was decided when they were sent.
+    /// - Parameter decided: The sender's commit index.
     func append(_ entries: [Entry], decided: Int = 0) throws(WALError) {
         guard let first = entries.first else { return }
         log.removeSubrange((Int(first.index.rawValue) - 1)...)
@@ -195,7 +195,7 @@ package final class Replica {
         try append([Entry(term: term, index: index, data: command.bytes)])
     }
 
-    /// How far the log is decided. It gets to the disk with the next entry, as in etcd.
+    /// Advances the commit index. As in etcd, it is persisted with the next entry.
     func commit(to index: Int) {
         guard index > commit else { return }
         state.commit = LogIndex(rawValue: UInt64(index))
@@ -209,7 +209,7 @@ package final class Replica {
         }
     }
 
-    /// Of all that it held at a revision; nil when it has not come so far.
+    /// The hash of the keyspace at `revision`; nil if the member has not reached it.
     func hash(at revision: Int64) -> UInt32? {
         guard story.revision >= revision else { return nil }
         let hash = hashes[revision] ?? self.hash(ofAllUpTo: revision)

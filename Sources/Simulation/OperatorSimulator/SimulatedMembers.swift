@@ -3,7 +3,7 @@ import Planning
 import SeededRandom
 import SimulationKit
 
-/// The members' API, as one run of the operator reaches it: answers are late, wrong or lost.
+/// The members' API as one operator process sees it: responses can be late, wrong or lost.
 final class SimulatedMembers: Members, @unchecked Sendable {  // because one thread drives the world
     unowned let world: OperatorWorld
     let run: OperatorRun
@@ -13,8 +13,8 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         self.run = run
     }
 
-    /// All are asked at once. Each answer is of the moment at which it was given, so together they
-    /// may tell of something that never was.
+    /// Probes all members concurrently. Each responds at a different time, so the combined result
+    /// may show a state that never existed.
     func look(at urls: [String]) async -> [MemberLook] {
         var looks = urls.map { _ in MemberLook(probe: Probe(.unknown)) }
         var silent: Set<UInt64> = []
@@ -142,11 +142,11 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
     }
 
     func compact(to revision: Int64, through url: String) async throws(MemberError) {
-        // It goes on beside the passes, whatever they decide meanwhile.
+        // Compaction runs in the background, regardless of what later reconciles decide.
         try await mutate(url, isAside: true) { _ throws(MemberError) in world.isCompacted = true }
     }
 
-    /// A member that does it answers nobody meanwhile, whoever waits for it.
+    /// The member is unresponsive while it defragments, even if the caller stops waiting.
     func defragment(_ url: String) async throws(MemberError) {
         await world.delay()
         let replica = try voter(url)
@@ -196,7 +196,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         return replica
     }
 
-    /// Whoever asks for a change may not learn what became of it.
+    /// Performs a mutating request, whose outcome the caller may never learn.
     func mutate<Result>(
         _ url: String,
         isAside: Bool = false,
@@ -224,7 +224,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 }
 
 extension OperatorWorld {
-    /// The members as one of them knows them.
+    /// The member list according to `replica`.
     fileprivate func list(of replica: Replica) -> MemberList {
         replica.memberList { member in
             visitors.first { $0.url == member.url && !member.name.isEmpty }?.clientURL

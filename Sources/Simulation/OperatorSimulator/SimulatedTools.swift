@@ -7,7 +7,7 @@ import Raft
 package import SimulationKit
 import Storage
 
-/// The programs that work on data at rest, and where programs come from.
+/// Simulates the offline data tools and the store of binaries.
 package struct SimulatedTools: RecoveryTools, ProgramStore {
     private let disk: any Disk
     private let mistake: OperatorMistake?
@@ -89,7 +89,7 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         }
     }
 
-    /// A member's data directory counts as having none.
+    /// A member's data directory is reported as having no traits.
     package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
         guard !path.hasSuffix("/data") else { return DatabaseTraits() }
         return DatabaseTraits(isAuthEnabled: try read(path).story.auth.isEnabled)

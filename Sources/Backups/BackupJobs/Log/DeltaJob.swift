@@ -8,15 +8,15 @@ import Glibc
 package import Machine
 import Planning
 
-/// Saves every change of a cluster as it happens, until its spec says otherwise or something is in
-/// the way (safety rules 24 to 26).
+/// Continuously saves a cluster's changes to the delta log, until the spec changes or an error
+/// stops it (safety rules 24 to 26).
 ///
-/// It is a program of its own, as `BackupJob` is. What it has not saved when it ends, the next one
-/// asks the cluster for again.
+/// Like `BackupJob`, it runs as a separate process. The next job requests any unsaved changes from
+/// the cluster again.
 package struct DeltaJob: Sendable {
     private let cluster: ClusterDirectory
     private let directory: LogDirectory
-    /// Another operator manages the cluster by now.
+    /// Whether another operator now manages the cluster.
     private let isSuperseded: @Sendable () -> Bool
 
     /// The job outlives the operator that started it, unless the store refuses its uploads: the
@@ -48,7 +48,7 @@ package struct DeltaJob: Sendable {
             {
                 return
             }
-            // The status tells it, until another has begun.
+            // The status reports the error until the next job starts.
             var seen = directory.observation(of: record)
             seen.failure = error.description
             try? directory.save(seen)
@@ -58,13 +58,13 @@ package struct DeltaJob: Sendable {
 
     private func follow(_ record: ClusterRecord) async throws(OperatorError) {
         let writer = try DeltaWriter(record, cluster, directory)
-        // There is no other copy of it, and no room for more.
+        // The queued segments are the only copy, and there is no space for more.
         if writer.isCrowded, case .waits = writer.makeRoom() { throw DeltaJob.crowded }
         let members = host.members(cluster)
         var starts = writer.starts
         var losses = 0
         while true {
-            // Members come and go.
+            // Reread the record, because the membership may have changed.
             guard let now = try cluster.record(), now.uid == record.uid,
                 now.incarnation == record.incarnation
             else { return }
@@ -72,7 +72,7 @@ package struct DeltaJob: Sendable {
             do throws(OperatorError) {
                 source = try await .choose(of: now, members)
             } catch {
-                // While they elect a leader nobody serves, and that is soon over.
+                // No member serves during a leader election, which is brief.
                 losses += 1
                 guard error.code == .member, losses < 10 else { throw error }
                 await host.sleep(.seconds(1), nil)
@@ -93,13 +93,13 @@ package struct DeltaJob: Sendable {
             await client.close()
             switch end {
             case .lost(let next, let why):
-                // Who refuses once does so again.
+                // Count attempts without progress: a member that refuses once will refuse again.
                 losses = next > starts[0] ? 0 : losses + 1
                 if losses == 10 { throw OperatorError(.member, "cannot watch any member: \(why)") }
                 starts = [next] + starts.filter { $0 > next }
                 await host.sleep(.seconds(1), nil)
             case .flaw(let flaw) where starts.count > 1:
-                // The newest full backup is younger.
+                // Resume after the newest full backup, which is more recent.
                 starts.removeFirst()
                 writer.begin(at: starts[0], after: flaw)
             case .flaw(let flaw):
@@ -110,8 +110,8 @@ package struct DeltaJob: Sendable {
                         "the delta log must restart from a new full backup: \(flaw)"
                     )
                 }
-                // What follows that backup may be compacted as well before the store has it: from
-                // now on all is saved while it is taken.
+                // The revisions after that backup could also be compacted before it is stored, so
+                // save all changes from now on while it is taken.
                 starts = [present + 1]
                 writer.begin(at: starts[0], after: flaw)
             case .crowded: throw DeltaJob.crowded

@@ -8,14 +8,14 @@ import Planning
 
 /// One watch on one member, whose changes are cut into segments and uploaded.
 struct DeltaSession: Sendable {
-    /// Why it is over.
+    /// Why the session ended.
     enum End: Sendable {
-        /// The member answers no more, and why; another may go on from this revision.
+        /// The member stopped responding. Has the revision to resume from, and the reason.
         case lost(Int64, String)
         case flaw(DeltaBuilder.Flaw)
-        /// More waits for the store than there is room for.
+        /// The upload queue is full.
         case crowded
-        /// The cluster is another by now, or its spec or its operator is.
+        /// The cluster's incarnation, spec or operator has changed.
         case changed
         case failed(OperatorError)
     }
@@ -27,10 +27,10 @@ struct DeltaSession: Sendable {
     private let collector: DeltaCollector
     private let start: Int64
     private let isSuperseded: @Sendable () -> Bool
-    /// Rings when there is something for the store.
+    /// Signaled when a segment is queued for upload.
     private let bell = Bell()
 
-    /// - Parameter start: The first revision that is wanted.
+    /// - Parameter start: The first revision to watch.
     init(
         _ record: ClusterRecord,
         _ cluster: ClusterDirectory,
@@ -68,7 +68,7 @@ struct DeltaSession: Sendable {
         }
     }
 
-    /// Bytes that may have come and are not written down yet; the rest waits in the member.
+    /// The limit on bytes received but not yet persisted; further changes wait in the member.
     private static let mostHeld: Int64 = 128 << 20
     /// Waking up for every change costs more than handling it, so changes gather for this long.
     private static let batchPause = Duration.milliseconds(50)
@@ -95,12 +95,12 @@ struct DeltaSession: Sendable {
             why = error.description
         }
         if let flaw { return .flaw(flaw) }
-        // What was not saved is asked for again.
+        // Unsaved revisions are requested again.
         return .lost(await collector.saved + 1, why)
     }
 
-    /// Looks at the clock and at the cluster's revision once a second, and saves what has come when
-    /// that is due.
+    /// Samples the clock and the cluster's revision once a second, and saves the received changes
+    /// when a flush is due.
     private func save() async -> End {
         let spec = record.accepted.spec.backup.continuous
         var last = host.clocks.monotonicNow()
@@ -121,7 +121,7 @@ struct DeltaSession: Sendable {
                     answered = host.clocks.monotonicNow()
                     await waitForWatch(toReach: read.moment.revision)
                 }
-                // Without reads nothing can be saved, and all that comes would be held.
+                // Without reads nothing can be saved, and changes would pile up in memory.
                 if host.clocks.monotonicNow() - answered >= .seconds(60) {
                     return .lost(await collector.saved + 1, "the member does not respond to reads")
                 }
@@ -136,7 +136,7 @@ struct DeltaSession: Sendable {
                     last = host.clocks.monotonicNow()
                     var deltas: [Delta] = []
                     while let delta = await collector.cut() { deltas.append(delta) }
-                    // After all that they tell of.
+                    // Read the auth revision after all the changes in these segments.
                     let authRevision = await client.authRevision()
                     for var delta in deltas {
                         delta.authRevision = authRevision ?? writer.unknownAuthRevision
@@ -169,7 +169,8 @@ struct DeltaSession: Sendable {
         }
     }
 
-    /// What comes next would pass for what followed a history that the cluster does not have.
+    /// The error for a reverted cluster, whose new changes would appear to continue a history that
+    /// it no longer has.
     private func turnedBack(_ moment: Moment) -> OperatorError {
         OperatorError(
             .refused,
@@ -180,7 +181,7 @@ struct DeltaSession: Sendable {
         )
     }
 
-    /// The cluster and what its spec says of this are as they were.
+    /// Whether the cluster, its desired state and its backup and pause settings are unchanged.
     private func isWanted() throws(OperatorError) -> Bool {
         guard let now = try cluster.record() else { return false }
         return now.uid == record.uid && now.incarnation == record.incarnation
@@ -191,8 +192,8 @@ struct DeltaSession: Sendable {
 
     /// Nil if the member does not respond.
     ///
-    /// - Parameter term: As the answer before has named it. The one of this answer may have begun
-    ///   after the read, and is good for the next.
+    /// - Parameter term: The term in the previous response. This response's term may have started
+    ///   after the read, so it is only valid for the next one.
     private func read(since term: inout UInt64) async -> ClusterRead? {
         var request = RangeRequest()
         request.key = Data([0])
@@ -211,7 +212,7 @@ struct DeltaSession: Sendable {
         guard let answer = try? await client.timeToLive(of: lease) else { return false }
         var term = LeaseTerm()
         term.id = lease
-        // One that has ended meanwhile ends again soon.
+        // A lease that has already expired gets a short TTL, so that it expires again soon.
         term.ttl = answer.ttl > 0 ? answer.grantedTtl : 5
         await collector.add(term)
         return true
@@ -228,9 +229,9 @@ struct DeltaSession: Sendable {
                 pause = .seconds(1)
                 await host.sleep(pause, bell)
             case .waits:
-                // The next operator may have been given what this one lacks, as new credentials.
-                // What changes while another begins can be gone by then, so that is not done for
-                // nothing.
+                // The next operator may have what this one lacks, such as new credentials. Changes
+                // can be compacted while a new job starts, so hand over only after repeated
+                // failures.
                 if pause >= .seconds(15), isSuperseded() { return .changed }
                 pause = min(pause * 2, .seconds(15))
                 await host.sleep(pause, nil)

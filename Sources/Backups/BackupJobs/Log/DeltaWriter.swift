@@ -12,45 +12,45 @@ import Synchronization
 /// A linearizable read of a cluster's revision.
 struct ClusterRead: Sendable {
     let moment: Moment
-    /// Raft's term that the member was in before it was asked: the leader that has confirmed the
-    /// read was of this one or a later.
+    /// The member's Raft term before the request. The leader that confirmed the read had this term
+    /// or a later one.
     let term: UInt64
 }
 
-/// Brings deltas into the store, in their order; what the store does not take waits on this
-/// machine, as long as there is room.
+/// Uploads delta log segments in order. Segments that the store does not accept are queued locally,
+/// as long as there is space.
 final class DeltaWriter: Sendable {
     private let cluster: ClusterName
     private let directory: LogDirectory
     private let spec: ClusterSpec.Backup
     private let lineage: String
-    /// By which it may write.
+    /// The fence that authorizes this writer's uploads.
     let fence: Fence
     private let state: Mutex<State>
-    /// Nobody but `sendAll` uses it, which may take any time.
+    /// Used only by `sendAll`, which may block indefinitely.
     private let series = Mutex<BackupSeries?>(nil)
     /// Does the uploads instead if there is a secondary store.
     private let pair: PairUploader?
 
     private struct State {
         var seen: LogObservation
-        /// The hash of the last part.
+        /// The hash of the last segment.
         var previous: String
-        /// Reads of revisions of which it was not known yet that the store has them.
+        /// Reads whose revisions are not yet known to be in the store.
         var reads: [ClusterRead] = []
-        /// The last look at which all that there was had been written down.
+        /// The last clock sample whose revision had already been persisted.
         var look: Moment?
         var isSending = false
-        /// What came of it the last time.
+        /// The result of the last upload attempt.
         var sent = Sent.done
     }
 
-    /// Bytes that may wait for the store. What comes on top waits in the cluster, until that has
-    /// compacted it.
+    /// The size limit of the upload queue. Further changes remain in the cluster until it compacts
+    /// them.
     private static let mostWaiting: Int64 = 1 << 30
 
-    /// Where a watch may begin: after what is saved already, or if that is too long ago, after the
-    /// newest full backup.
+    /// The revisions at which a watch may start: after the last saved one or, if that is too old,
+    /// after the newest full backup.
     let starts: [Int64]
 
     init(
@@ -67,7 +67,7 @@ final class DeltaWriter: Sendable {
             contents == nil || contents?.epochs[lineage] == fence.epoch
         else {
             let why = "the delta log of \(cluster.name) needs a full backup to start from"
-            // The planner knows one that the store has lost since, and would try this for ever.
+            // Otherwise the planner, which knows a backup that the store has lost, retries forever.
             var seen = directory.observation(of: record)
             (seen.needsFull, seen.need) = (why, host.random())
             try? directory.save(seen)
@@ -98,9 +98,9 @@ final class DeltaWriter: Sendable {
         self.fence = fence
     }
 
-    /// What the store has. Nil: it does not answer, or has nothing that was written there, as where
-    /// a disk is not mounted. What is known of it here has to do then: the cluster may compact what
-    /// nobody saves meanwhile.
+    /// Lists the store. Returns nil if it is unreachable or lacks what was written to it, as with
+    /// an unmounted disk. The local state must then suffice, because the cluster may compact
+    /// changes that are not saved in the meantime.
     private static func contents(
         of record: ClusterRecord,
         _ lineage: String,
@@ -123,9 +123,9 @@ final class DeltaWriter: Sendable {
         }
     }
 
-    /// The log has a hole before this revision, which follows a full backup.
+    /// Records a gap in the delta log before `revision`, which follows a full backup.
     ///
-    /// - Parameter flaw: Why.
+    /// - Parameter flaw: The cause of the gap.
     func begin(at revision: Int64, after flaw: DeltaBuilder.Flaw) {
         state.withLock { state in
             state.seen.first = revision - 1
@@ -135,12 +135,12 @@ final class DeltaWriter: Sendable {
         }
     }
 
-    /// The last look at the cluster's clock before this revision; nil where it is not known.
+    /// The last clock sample before `revision`; nil if unknown.
     func look(before revision: Int64) -> Moment? {
         state.withLock(\.look).flatMap { $0.revision == revision - 1 ? $0 : nil }
     }
 
-    /// Keeps a look for the next watch, which has made none.
+    /// Keeps a clock sample for the next watch, which starts without one.
     func remember(_ look: Moment) {
         state.withLock { state in
             let saved = max(state.seen.saved ?? 0, state.seen.revision)
@@ -148,7 +148,7 @@ final class DeltaWriter: Sendable {
         }
     }
 
-    /// Has a delta wait for the store. It is durable when this returns.
+    /// Queues a segment for upload. It is durable when this returns.
     func add(_ delta: Delta) throws(OperatorError) {
         let content: [UInt8]
         do {
@@ -170,18 +170,18 @@ final class DeltaWriter: Sendable {
     }
 
     enum Sent: Sendable {
-        /// Nothing waits any more.
+        /// The queue is empty.
         case done
-        /// The store did not take it.
+        /// The upload failed.
         case waits
-        /// Another operator writes there.
+        /// Another operator has taken over the store.
         case superseded
     }
 
-    /// Has the store given what waits for it, unless that is under way. It may be slow or hang, so
-    /// it gets a thread of its own, and nobody waits for that.
+    /// Starts uploading the queue, unless an upload is in progress. The store may be slow or hang,
+    /// so the upload runs on its own thread and is not awaited.
     ///
-    /// - Returns: What came of the last time.
+    /// - Returns: The result of the previous attempt.
     func send() -> Sent {
         if let pair {
             return pair.send { [self] uploads, stored throws(OperatorError) in
@@ -223,13 +223,13 @@ final class DeltaWriter: Sendable {
     /// One of two stores keeps failing.
     var hasFailingStore: Bool { pair?.hasFailingStore ?? false }
 
-    /// More waits than there is room for.
+    /// Whether the upload queue is full.
     var isCrowded: Bool {
         let waiting = (try? directory.waiting(of: lineage)) ?? []
         return waiting.reduce(0) { $0 + $1.size } >= DeltaWriter.mostWaiting
     }
 
-    /// Uploads until the spool has space again, or that fails. It may take any time.
+    /// Uploads until the spool has space again or an upload fails. May block indefinitely.
     func makeRoom() -> Sent {
         guard pair != nil else { return sendAll() }
         while isCrowded {
@@ -240,13 +240,13 @@ final class DeltaWriter: Sendable {
         return .done
     }
 
-    /// Gives the store all that waits; it may take any time.
+    /// Uploads all queued segments. May block indefinitely.
     private func sendAll() -> Sent {
         do throws(OperatorError) {
             let waiting = try onDisk { () throws(DiskError) in try directory.waiting() }
             if !waiting.isEmpty {
                 let isOurs = try series.withLock { known throws(OperatorError) in
-                    // The disk of a folder may be gone since.
+                    // Reopen a directory store: its disk may have been unmounted.
                     if known == nil || spec.store.folder != nil {
                         known = try BackupSeries(of: cluster, spec)
                     }
@@ -286,19 +286,19 @@ final class DeltaWriter: Sendable {
         return true
     }
 
-    /// Keeps a read of the cluster: once the store has its revision it tells how far the log is.
+    /// Records a read, which marks the log's progress once the store has its revision.
     func note(_ read: ClusterRead) {
         state.withLock { state in
-            // Where nothing has changed since, the later one says more.
+            // At the same revision, the later read supersedes the earlier one.
             let isSame = state.reads.last?.moment.revision == read.moment.revision
             if isSame { state.reads.removeLast() }
             state.reads.append(read)
         }
     }
 
-    /// Writes down how far the log is.
+    /// Persists the progress of the delta log.
     func tell() throws(OperatorError) {
-        // Who saves does so as well as who sends, and what was found out last has to stay.
+        // Both the saving and the uploading task call this; the lock makes the newest state win.
         try state.withLock { state throws(OperatorError) in
             let revision = state.seen.revision
             // The cluster is always a little ahead of the store: what counts is the last read that
@@ -306,7 +306,7 @@ final class DeltaWriter: Sendable {
             if let index = state.reads.lastIndex(where: { $0.moment.revision <= revision }) {
                 let last = state.reads[index]
                 state.seen.time = Timestamp(milliseconds: last.moment.begun)
-                // Whoever has just begun to ask does not know the term yet.
+                // The first read of a watch does not know the term yet.
                 let term = max(last.term, state.seen.read?.term ?? 0)
                 state.seen.read = .init(revision: last.moment.revision, term: term)
                 state.reads.removeFirst(index + 1)
@@ -316,20 +316,20 @@ final class DeltaWriter: Sendable {
         }
     }
 
-    /// The cluster does not have the log's history any more: nothing may go on from that unasked.
+    /// Records that the cluster has diverged from the log, which must not resume automatically.
     func noteAstray() throws(OperatorError) {
         state.withLock { $0.seen.isAstray = true }
         try tell()
     }
 
-    /// What stands for an answer that did not come: more than any, since users may have changed; 0
-    /// where nobody ever tells, as before etcd 3.5.
+    /// The substitute for an auth revision that could not be read: the maximum, since users may
+    /// have changed, or 0 if the cluster never reports one, as before etcd 3.5.
     var unknownAuthRevision: UInt64 {
         state.withLock { $0.seen.authRevision == nil ? 0 : .max }
     }
 
-    /// Takes note of how often users and roles have changed, which no watch tells: a full backup
-    /// has to follow (safety rule 25).
+    /// Records the auth revision. No watch reports changes to users and roles, so an increase
+    /// requires a new full backup (safety rule 25).
     func note(authRevision revision: UInt64) throws(OperatorError) {
         let isNews = state.withLock { state in
             // One member may be behind another.
@@ -340,7 +340,7 @@ final class DeltaWriter: Sendable {
         if isNews { try ask(forFull: "users or roles have changed") }
     }
 
-    /// Nothing can be saved before there is another full backup.
+    /// Requests a full backup, which the delta log needs in order to continue.
     func ask(forFull reason: String) throws(OperatorError) {
         let need = host.random()
         state.withLock { ($0.seen.needsFull, $0.seen.need) = (reason, need) }

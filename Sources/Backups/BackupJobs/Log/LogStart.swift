@@ -1,23 +1,23 @@
 package import Backup
 package import Planning
 
-/// Where the log of changes goes on, or begins.
+/// The position at which the delta log resumes or starts.
 package struct LogStart: Hashable, Sendable {
-    /// How far it is.
+    /// The progress of the delta log.
     package let seen: LogObservation
-    /// The hash of its last part; `DeltaObject.none` where nobody knows that.
+    /// The hash of the last segment; `DeltaObject.none` if unknown.
     package let previous: String
-    /// Where a watch may begin: after what is saved already, or if that is too long ago, after the
-    /// newest full backup.
+    /// The revisions at which a watch may start: after the last saved one or, if that is too old,
+    /// after the newest full backup.
     package let revisions: [Int64]
 
     /// - Parameters:
-    ///   - store: Its place.
-    ///   - fulls: The full backups that it has of the cluster's present life. There is one.
-    ///   - stored: The parts that it has of the log; nil: it does not answer, and whoever wrote the
-    ///     log before has to know where that ended.
-    ///   - waiting: Those that wait for it, in order.
-    ///   - last: What was written down of the same life.
+    ///   - store: The location of the backup store.
+    ///   - fulls: The stored full backups of the current incarnation. Must not be empty.
+    ///   - stored: The stored segments; nil if the store is unreachable, in which case the previous
+    ///     writer's record determines where the log ends.
+    ///   - waiting: The segments queued for upload, in order.
+    ///   - last: The persisted observation of the same incarnation.
     package init(
         in store: String,
         after fulls: [Backup],
@@ -35,7 +35,7 @@ package struct LogStart: Hashable, Sendable {
         var end = own.last?.last
         if stored == nil, let last, last.store == store {
             seen = last
-            // Its revision may be that of a full backup, and less of the log be saved.
+            // `last.revision` may be a full backup's, beyond the saved end of the delta log.
             end = [end, last.saved].compactMap(\.self).max()
         } else {
             seen.revision = max(full, stored?.map(\.last).max() ?? 0)
@@ -48,7 +48,7 @@ package struct LogStart: Hashable, Sendable {
         }
         seen.store = store
         seen.saved = end
-        // What has changed since then is in none of them.
+        // No full backup contains auth changes after this revision.
         seen.authRevision = fulls.compactMap(\.authRevision).max() ?? last?.authRevision
         self.seen = seen
         previous = own.last.flatMap { $0.last == end ? $0.hash : nil } ?? DeltaObject.none
@@ -59,10 +59,10 @@ package struct LogStart: Hashable, Sendable {
 }
 
 extension LogObservation {
-    /// The log goes back to its last hole, and begins with a full backup.
+    /// Starts the usable log at the first full backup after its last gap, or requests one.
     ///
     /// - Parameters:
-    ///   - parts: All of them, in the order of revisions.
+    ///   - parts: All segments, in revision order.
     ///   - fulls: The revisions of full backups.
     fileprivate mutating func begin(with parts: [DeltaObject], _ fulls: [Int64]) {
         guard let begin = parts.firstAfterHole else { return }
