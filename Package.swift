@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Every target but the generated one is held to these.
+/// Every target but the generated ones is held to these.
 let settings: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .strictMemorySafety(),
@@ -289,9 +289,15 @@ let simulation: [Target] = [
 let tests: [Target] = [
     .target(name: "TestKit", dependencies: ["SeededRandom"], path: "Tests/TestKit"),
     .testTarget(name: "TidyTests", dependencies: ["TestKit"]),
+    .target(
+        name: "RaftProto",
+        dependencies: [protobuf],
+        path: "Tests/RaftProto",
+        exclude: ["raft.proto"]
+    ),
     .testTarget(
         name: "RaftTests",
-        dependencies: ["Raft", "EtcdProto", "TestKit", protobuf],
+        dependencies: ["Raft", "RaftProto", "TestKit", protobuf],
         exclude: ["Testdata"]
     ),
     .testTarget(name: "YAMLTests", dependencies: ["YAML", "TestKit"], exclude: ["Testdata"]),
@@ -445,7 +451,7 @@ for target in package.targets where ["etcd-operator", "AdoptionPlan"].contains(t
     target.swiftSettings = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 }
 
-for target in package.targets where target.type != .system && target.name != "EtcdProto" {
+for target in package.targets where target.type != .system && !target.name.hasSuffix("Proto") {
     if target.type == .plugin { continue }  // SwiftPM allows no settings on a plugin.
     target.swiftSettings = settings + (target.swiftSettings ?? [])
     // Most tests only say what is expected: optimising that took more than half of a build's time.

@@ -1,6 +1,6 @@
-import EtcdProto
 import FoundationEssentials
 import Raft
+import RaftProto
 import SwiftProtobuf
 import TestKit
 import Testing
