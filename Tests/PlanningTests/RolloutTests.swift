@@ -4,6 +4,17 @@ import Testing
 
 /// What an edit does to members that run.
 @Suite struct RolloutTests {
+    @Test func `no member joins while the only one is on probation`() throws {
+        var cluster = DryRun(replicas: 1)
+        cluster.edit { $0.settings.snapshotCount = 77 }
+        for _ in 0..<10 where cluster.record.members[0].lastGood == nil { _ = cluster.turn() }
+        try #require(cluster.record.members[0].lastGood != nil)
+        cluster.edit { $0.replicas = 3 }
+        let done = cluster.settle()
+        #expect(done.prefix { !$0.hasPrefix("allocate") }.contains("mark orders-0 as updated"))
+        #expect(cluster.seen.serving.count == 3)
+    }
+
     @Test func `rule 18: members are launched anew one at a time, the leader last`() {
         var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }

@@ -12,6 +12,8 @@ extension ClusterView {
         if isSurging, let begin = beginRollout() { return [begin] }
         guard voters.hasQuorum else { return [] }
         if staying.count > wanted { return leaving.isEmpty ? scaleDown(findings) : [] }
+        // An upgrade of the only member raises the cluster version, which a new one must match.
+        if staying.map(\.update) == [.probation], !joinsWithRollout { return [] }
         let size = counted(staying.count, "member")
         let why =
             needsSurgeMember
