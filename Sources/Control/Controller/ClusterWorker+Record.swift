@@ -122,6 +122,9 @@ extension ClusterWorker {
                 remedy: "remove the cluster from that file first"
             )
         }
+        if case .replace(let id) = command, changed.hasRemoved(id) {
+            throw OperatorError(.refused, "member \(id) has already left the cluster")
+        }
         let before = changed.desired
         try changed.order(command)
         if changed.desired != before { try await save(changed) }

@@ -10,7 +10,11 @@ struct PluginReplace: AsyncParsableCommand {
     @OptionGroup var member: ServedMember
 
     func run() async throws {
-        let id = try member.target.id(in: try read().resource())
+        let served = try read()
+        let id = try member.target.id(in: try served.resource())
+        if try served.record()?.hasRemoved(id) == true {
+            throw CommandFailure(.unsafe, "member \(id) has already left the cluster")
+        }
         let request = "\(id)/\(UInt32.random(in: 0...UInt32.max))"
         try annotate(.string(request))
         let goal = "the removal of \(member.target.names.member)"
@@ -23,8 +27,13 @@ struct PluginReplace: AsyncParsableCommand {
             failure = error
         }
         // An operator that starts later must not act on a request that has timed out.
-        if try read().object.annotations[ReplacementStatus.annotation] == request {
-            try annotate(.null)
+        do {
+            if try read().object.annotations[ReplacementStatus.annotation] == request {
+                try annotate(.null)
+            }
+        } catch {
+            let what = "cannot remove the annotation \(ReplacementStatus.annotation)"
+            Terminal.standardError.write("warning: \(what): \(error)\n")
         }
         if let failure { throw failure }
         member.target.reportRemoval()
