@@ -38,14 +38,12 @@ import Testing
         let copy = stored(.rebuilding(.standby)).replacing("\"planned\"", with: "\"started\"")
         #expect(copy.contains("\"started\""))
         #expect(try read(copy).activity == .rebuilding(.standby))
+        let promoted = copy.replacing("\"started\"", with: "\"bootstrapped\"")
+        #expect(try read(promoted).activity == .serving)
     }
 
     @Test func `fields that contradict each other are refused`() {
-        let serving = stored(.rebuilding(.standby)).replacing(
-            "\"planned\"",
-            with: "\"bootstrapped\""
-        )
-        #expect(throws: (any Error).self) { try read(serving) }
+
         let planned = stored(.rebuilding(.cloning(Self.recovery)))
             .replacing("\"started\"", with: "\"planned\"")
         #expect(throws: (any Error).self) { try read(planned) }

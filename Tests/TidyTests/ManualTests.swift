@@ -27,7 +27,8 @@ import Testing
         let listed = Set(page.split(separator: "`"))
         // CamelCase words that are not reasons: systemd settings, gRPC codes, statuses, kinds.
         let others: Set<Substring> = [
-            "Canceled", "Delegate", "KillMode", "List", "PermissionDenied", "Restart",
+            "Canceled", "Create", "Delegate", "Delete", "Update", "KillMode", "List",
+            "PermissionDenied", "Restart",
             "Unauthenticated",
             "Unavailable", "Unknown", "Unreadable",
         ]

@@ -28,8 +28,8 @@ private struct SimulatedJobClient: JobClient {
     }
 
     func readSnapshot(_ receive: ([UInt8], Int64) async -> Bool) async throws(MemberError) {
-        await world.delay()
-        let replica = try members.voter(url)
+        // The probe before it was a linearizable read.
+        let replica = try await current()
         world.site?.world.history.observe(replica)
         _ = await receive(SimulatedSnapshot(replica.commands()).streamed, 0)
     }

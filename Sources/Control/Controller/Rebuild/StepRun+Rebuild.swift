@@ -7,8 +7,7 @@ extension StepRun {
         case .prepareSeed(let prepared, let model):
             return try await prepareSeed(from: prepared, like: model)
         case .stageStandby(let fetched): return try await stageStandby(fetched)
-        case .promoteStandby(let caveat):
-            return try await promoteStandby(caveat: caveat)
+        case .promoteStandby(let caveat): return try await promoteStandby(caveat: caveat)
         case .releaseSeed: return try await releaseSeed()
         case .beginRestore(let prepared): try await beginRestore(prepared)
         case .beginRecovery: try await beginRecovery()
@@ -16,8 +15,7 @@ extension StepRun {
         case .chooseSurvivor(let name): return try await chooseSurvivor(name)
         case .deferSalvage: return try await deferSalvage()
         case .salvage: return try await salvage()
-        case .abandonSurvivor(let damage):
-            return try await abandonSurvivor(damage: damage)
+        case .abandonSurvivor(let damage): return try await abandonSurvivor(damage: damage)
         case .skipSalvage: return try await skipSalvage()
         case .makeRoom(let names): try await makeRoom(of: names)
         case .buildSeed: return try await buildSeed()
@@ -25,9 +23,28 @@ extension StepRun {
         case .dropRestore: return try await dropRestore()
         case .retireOld: return try await retireOld()
         case .saveReplacedData(let id): return try await saveData(replacedBy: id)
-        case .skipReplacedData(let id): return try await skipData(replacedBy: id)
+        case .skipReplacedData(let id):
+            try await executor.replacedData.skipData(replacedBy: id)
+            try await releaseMembers(replacedBy: id)
         case .releaseReplacedMembers(let id): try await releaseMembers(replacedBy: id)
         }
         return .done
+    }
+
+    private func saveData(replacedBy restore: String) async throws(OperatorError) -> Outcome {
+        guard let saved = try await executor.replacedData.saveData(replacedBy: restore, in: record)
+        else { return .unchanged }
+        return .changed(
+            from: "the data of \(saved.member) in the trash",
+            to: "a snapshot at revision \(saved.revision)"
+        )
+    }
+
+    /// The record comes first: retired data could not be saved again after a crash.
+    private func releaseMembers(replacedBy restore: String) async throws(OperatorError) {
+        var changed = record
+        guard let released = changed.releaseMembers(replacedBy: restore) else { return }
+        try await changeMembers { $0 = changed }
+        await executor.replacedData.retire(released, in: record)
     }
 }

@@ -47,7 +47,13 @@ extension StepRun {
             )
             try await records.save(next)
             record = next
-            try await buildPromotedMember(from: point)
+            do throws(OperatorError) {
+                try await saveRootUsers()
+                try await executor.standbyData.promote(point, in: record)
+            } catch {
+                memory.recordStandbyFailure(error, at: clocks.wallNow())
+                throw error
+            }
         }
         try await changeMembers { promoted in
             promoted = next
@@ -58,13 +64,4 @@ extension StepRun {
         return .changed(from: source, to: "cluster \(record.clusterID)")
     }
 
-    private func buildPromotedMember(from point: StandbyPoint) async throws(OperatorError) {
-        do throws(OperatorError) {
-            try await saveRootUsers()
-            try await executor.standbyData.promote(point, in: record)
-        } catch {
-            memory.recordStandbyFailure(error, at: clocks.wallNow())
-            throw error
-        }
-    }
 }

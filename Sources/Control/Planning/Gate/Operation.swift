@@ -66,10 +66,6 @@ extension Observation {
     }
 }
 
-extension ClusterView {
-    func permits(_ operation: Operation) -> Bool { seen.obstacle(to: operation) == nil }
-}
-
 extension Step {
     /// The gate refuses the step unless the activity permits this.
     var operation: Operation? {

@@ -34,9 +34,10 @@ extension Activity {
         case (.planned, false, nil, nil): self = .planned
         case (.started, false, nil, nil): self = .bootstrapping
         case (.started, false, let recovery?, nil): self = .rebuilding(.cloning(recovery))
-        case (.bootstrapped, false, nil, nil): self = .serving
-        case (.bootstrapped, false, nil, let seed?): self = .rebuilding(.preparing(seed))
-        case (.bootstrapped, false, let recovery?, _):
+        // A record that was rebuilt from such a copy kept the flag after its promotion.
+        case (.bootstrapped, _, nil, nil): self = .serving
+        case (.bootstrapped, _, nil, let seed?): self = .rebuilding(.preparing(seed))
+        case (.bootstrapped, _, let recovery?, _):
             self = .rebuilding(.switching(recovery, seed))
         default: return nil
         }

@@ -45,6 +45,8 @@ package final class ClusterView: Sendable {
 
     var leader: MemberView? { members.first(where: isLeader) }
 
+    func permits(_ operation: Operation) -> Bool { seen.obstacle(to: operation) == nil }
+
     func member(_ name: String) -> MemberView? { members.first { $0.name == name } }
 
     func isLeader(_ member: MemberView) -> Bool { member.id != nil && member.id == leaderID }
