@@ -44,6 +44,16 @@ package struct SimulatedSnapshot {
         return SimulatedSnapshot(commands + added)
     }
 
+    /// Without the changes after a revision.
+    func upTo(_ revision: Int64) -> SimulatedSnapshot {
+        var story = Replica.Story()
+        let kept = commands.prefix { command in
+            story.apply(command)
+            return story.revision <= revision
+        }
+        return SimulatedSnapshot(Array(kept))
+    }
+
     /// The revision at which each key was last written.
     var modRevisions: [String: Int64] {
         var story = Replica.Story()

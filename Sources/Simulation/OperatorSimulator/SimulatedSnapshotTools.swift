@@ -24,7 +24,7 @@ struct SimulatedSnapshotTools: SnapshotTools {
     ) async throws(OperatorError) {
         let limit = world.site?.bug == .dropsLastChange ? revision - 1 : revision
         try run { () throws(DiskError) in
-            var snapshot = try read(base)
+            var snapshot = try read(base).upTo(limit)
             for name in try disk.list(deltas).sorted() {
                 snapshot = snapshot.applying(try disk.read("\(deltas)/\(name)"), upTo: limit)
             }

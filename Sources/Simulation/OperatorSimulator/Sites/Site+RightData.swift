@@ -88,19 +88,18 @@ extension Site {
             // A rebuild since the request has replaced the keys, or what they can go back to.
             guard result.phase == .done, leader.clusterID == request.clusterID else { continue }
             stage.count(.rewindChecked)
-            var past = Replica.Story()
-            for command in leader.commands() where past.revision < request.revision {
-                past.apply(command)
-            }
+            let past = SimulatedSnapshot(leader.commands()).upTo(request.revision).story
             func own(_ story: Replica.Story) -> [String: String] {
                 story.store.filter { $0.key.hasPrefix("/\(name)/") }
             }
-            if own(past) != own(leader.story) {
-                report(
-                    SiteChecker.data,
-                    "rewind \(request.id) did not bring the keys of revision \(request.revision)"
-                )
-            }
+            let (wanted, found) = (own(past), own(leader.story))
+            let differing = Set(wanted.keys).union(found.keys).filter { wanted[$0] != found[$0] }
+            guard let key = differing.min() else { continue }
+            report(
+                SiteChecker.data,
+                "after rewind \(request.id) to revision \(request.revision) (\(result.message)), "
+                    + "\(key) is \(found[key] ?? "absent") instead of \(wanted[key] ?? "absent")"
+            )
         }
     }
 }
