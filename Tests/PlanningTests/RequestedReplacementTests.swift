@@ -33,6 +33,12 @@ import Testing
         #expect(plan(seen.verified).replacement == seen.replacement)
     }
 
+    @Test func `no member is replaced while directories are swapped`() {
+        var seen = asking(for: 1, Orders.healthy().verified)
+        seen.members[2].directory = .misplaced(owner: "orders-1")
+        expectRefusal(seen, "another member's directory is at the path of orders-2")
+    }
+
     @Test func `a marked leader transfers leadership, and its data stays trusted`() {
         let seen = asking(for: 0, Orders.healthy().verified)
         guard case .markForRemoval(_, let departure)? = plan(seen).steps.first else {

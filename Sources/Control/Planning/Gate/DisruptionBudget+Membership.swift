@@ -76,6 +76,9 @@ extension DisruptionBudget {
         }
         guard cluster.record.phase == .bootstrapped else { return "the cluster is bootstrapping" }
         guard voters.hasQuorum else { return "the cluster has no quorum" }
+        if let other = cluster.members.first(where: { $0.directoryOwner != nil }) {
+            return "another member's directory is at the path of \(other.name)"
+        }
         if let earlier = removal(before: member) { return "\(earlier.name) must be removed first" }
         if isOnlyManagedVoter(member) { return "it is the only voter; scale up first" }
         guard voters.canRemove(member.id) else {
