@@ -84,7 +84,12 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
         let kept = replica.story.store
         let missing: [String] = acknowledged.filter { kept[$0] == nil }
         let replaced: [String]? = predecessors[replica.clusterID]
-        let isRestore = restoreOpened(replica, replacing: missing, of: replaced ?? [])
+        // A recovery whose cluster never ran may have lost some keys with the members' volumes.
+        let stores =
+            missing.isEmpty
+            ? [] : world.volumes.filter(\.isSound).compactMap { $0.readLog()?.story.store }
+        let surviving = missing.filter { key in stores.contains { $0[key] != nil } }
+        let isRestore = restoreOpened(replica, replacing: surviving, of: replaced ?? [])
         for volume in world.volumes where volume.isSound && !missing.isEmpty && !isRestore {
             guard replaced?.contains(volume.member) ?? true, let log = volume.readLog(),
                 let key = missing.first(where: { log.story.store[$0] != nil })

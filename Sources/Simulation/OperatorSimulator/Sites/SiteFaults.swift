@@ -95,6 +95,8 @@ extension Site {
         case .settings: spec.restarts += 1
         case .authentication: spec.hasAuthentication.toggle()
         case .secondStore:
+            // The second store may have the only backup.
+            if spec.stores.count == 2, backups.isEmpty { return false }
             spec.stores =
                 spec.stores.count == 1 ? spec.stores + [SiteSpec.secondStore] : [spec.stores[0]]
         case .version:
