@@ -50,9 +50,9 @@ import Testing
         seen.memberList = nil
         seen.backups = BackupObservation(store: "/backups")
         let now = seen.now.wall
-seen.backups?.last = BackupObservation.Summary(
-name: "b",
-time: now,
+        seen.backups?.last = BackupObservation.Summary(
+            name: "b",
+            time: now,
             revision: 1,
             size: 1,
             incarnation: 1,

@@ -117,7 +117,7 @@ package final class SiteSimulation {
         for site in world.living where !hasEnded {
             guard let why = site.unsettled else { continue }
             let status = site.machine.status
- let ready = "\(status?.condition(.ready)?.message ?? ""); \(status?.plan?.reason ?? "")"
+            let ready = "\(status?.condition(.ready)?.message ?? ""); \(status?.plan?.reason ?? "")"
             site.report(
                 OperatorChecker.convergence,
                 "after \(Self.timeToConverge)s, \(why): \(ready)"
@@ -163,7 +163,7 @@ extension Site {
         if let id = spec.restore?.id, !record.hasRestored(id) { return "\(id) has not run" }
         if let name = spec.users.keys.sorted().first(where: isRewinding) {
             let condition = userResources.first { $0.name == name }?.status?.conditions.first
- return "the rewind of \(name) has not ended (\(condition?.message ?? "no status"))"
+            return "the rewind of \(name) has not ended (\(condition?.message ?? "no status"))"
         }
         let recent = timeline?.revision(
             asOf: stage.now - (spec.isContinuous ? 60 : 300) * 1_000_000
