@@ -26,7 +26,7 @@ import Testing
     @Test(
         arguments: [
             ("dropsLastChange", "right data"), ("keepsPermissions", "right access"),
-            ("opensRestoredData", "right access"), ("losesSegments", "true status"),
+            ("opensRestoredData", "right access"), ("freezesStatus", "true status"),
         ] as [(String, String)]
     )
     func `an injected bug is found by its checker`(bug: String, checker: String) async throws {

@@ -1,3 +1,4 @@
+import ClusterAPI
 import DiskIO
 import Planning
 import SeededRandom
@@ -83,6 +84,11 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
     }
 
     func rename(_ from: String, to: String) throws(DiskError) {
+        if world.site?.bug == .freezesStatus, to.hasSuffix("/status.json"),
+            world.status?.condition(.backupHealthy)?.status == .true
+        {
+            return try remove(from)
+        }
         switch world.options.mistake {
         case .deletesTrash where to.contains("/trash/"): return try removeAll(from)
         case .dropsSafetyBackup where to.contains("/backup/safety/") && to.hasSuffix(".db"):

@@ -30,14 +30,14 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case keepsPermissions
     /// A restore turns authentication off.
     case opensRestoredData
-    /// The store confirms delta log segments that it does not keep.
-    case losesSegments
+    /// The status is not written any more once it says that the backups are healthy.
+    case freezesStatus
 
     fileprivate var faults: [Fault] {
         switch self {
         case .dropsLastChange, .opensRestoredData: [.totalLoss]
         case .keepsPermissions: [.users, .userDrift]
-        case .losesSegments: []
+        case .freezesStatus: [.storeOutage]
         }
     }
 }

@@ -26,7 +26,6 @@ final class Bucket {
 
     func add(_ bytes: [UInt8], as name: String) {
         let isSegment = DeltaObject(name: name, size: 0) != nil
-        if isSegment, world.options.bug == .losesSegments { return }
         objects[name] = Object(bytes: bytes, storedAt: world.stage.now)
         if isSegment { world.stage.count(.segmentStored) }
         guard name.contains("/full-"), name.hasSuffix(".json") else { return }
