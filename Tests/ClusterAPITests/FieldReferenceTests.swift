@@ -19,7 +19,7 @@ import Testing
 
     private func fields<Kind>(of schema: Schema<Kind>) -> [String] {
         var rows = ["| Field | Default | Edit | Description |", "|---|---|---|---|"]
-        let copies: [FieldPath] = [ClusterSpec.StoreSlot.secondary, .standby]
+        let copies: [FieldPath] = ClusterSpec.StoreSlot.allCases.dropFirst()
             .map { FieldPath(parsing: $0.path) }
         for field in schema.fields {
             let edit = schema.convergence(of: field.path)?.rawValue ?? ""

@@ -129,6 +129,7 @@ import Testing
             }
         ]
         var backup = BackupStatus(store: "/b")
+        backup.timeline = "u1-1"
         (backup.last, backup.underWay, backup.message) = ("full-1", "storing", "m")
         (backup.time, backup.next) = (noon, noon)
         (backup.revision, backup.size) = (1, 1)
@@ -153,6 +154,7 @@ import Testing
         var standby = StandbyStatus(source: "prod/orders")
         (standby.backup, standby.revision, standby.lagSeconds) = ("full-1", 7, 3)
         (standby.time, standby.synced) = (Timestamp(seconds: 1), Timestamp(seconds: 2))
+        (standby.timeline, standby.message) = ("u0-1", "a gap")
         status.standby = standby
         status.replacement = ReplacementStatus(request: "a1/1", refusal: "r")
         status.adoption = AdoptionStatus(statefulSet: "etcd", stage: .complete, nextSteps: ["n"])

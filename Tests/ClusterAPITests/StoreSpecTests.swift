@@ -34,6 +34,8 @@ import YAML
         case .primary: "backup: {store: {\(store)}}"
         case .secondary: "backup: {\(Self.first), secondary: {store: {\(store)}}}"
         case .standby: "standby: {cluster: source, store: {\(store)}}"
+        case .standbySecondary:
+            "standby: {cluster: source, \(Self.first), secondary: {store: {\(store)}}}"
         }
     }
 

@@ -9,7 +9,7 @@ package import ClusterAPI
 /// Mount paths contain the names of the Secrets and the claims, so that a Pod that predates an edit
 /// cannot mistake its own mounts for the new ones.
 ///
-/// A mount is optional if jobs can do without it: it belongs to one of two backup stores, or to a
+/// A mount is optional if jobs can do without it: it belongs to one of two stores, or to a
 /// standby that is promoted.
 package struct WorkMounts: Hashable, Sendable {
     /// A Secret to mount as a whole. The agent reports the keys that are missing.
@@ -113,7 +113,9 @@ package struct WorkMounts: Hashable, Sendable {
         var claims: [Claim] = []
         for slot in ClusterSpec.StoreSlot.allCases {
             var store = spec[store: slot]
-            let isOptional = slot == .standby ? isPromoted : spec.backup.secondary.store.isThere
+            let isPair = (slot.isStandby ? spec.standbySource : spec.backup)?.secondary.store
+                .isThere
+            let isOptional = isPair == true || slot.isStandby && isPromoted
             for service in ClusterSpec.Backup.Service.allCases {
                 guard var access = store[service: service] else { continue }
                 func storeFile(_ name: String, _ secret: ClusterSpec.Backup.SecretRef?) -> String? {
@@ -144,7 +146,7 @@ package struct WorkMounts: Hashable, Sendable {
                 if index == claims.count {
                     claims.append(Claim(name: pvc.claimName, mountPath: mount))
                 }
-                if slot != .standby { claims[index].directories.append(directory) }
+                if !slot.isStandby { claims[index].directories.append(directory) }
                 if !isOptional { claims[index].isOptional = false }
             }
             local[store: slot] = store

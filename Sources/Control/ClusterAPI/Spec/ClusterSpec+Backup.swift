@@ -31,6 +31,8 @@ extension ClusterSpec {
         package var backup: String?
         /// `name` or `namespace/name`; nil: the cluster itself.
         package var cluster: String?
+        /// The timeline that `latest` refers to; nil for the cluster's own, or else the newest.
+        package var timeline: String?
         /// An absolute path, of a snapshot file or of a member's data directory.
         package var file: String?
         /// Of a snapshot file. It may hold a secret: only its beginning is for people.

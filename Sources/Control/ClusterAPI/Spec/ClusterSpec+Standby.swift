@@ -5,6 +5,10 @@ extension ClusterSpec {
         package var cluster = ""
         /// Where the source's backups are; empty for `spec.backup.store`. It is only read.
         @Shared package var store = Backup.Store()
+        /// The source's second store. If both are empty, those of `spec.backup` apply.
+        @Shared package var secondary = Backup.Store()
+        /// Follow the cluster of this timeline, whatever else the store holds.
+        package var timeline: String?
         /// The source's encryption keys; both nil for those of `spec.backup`.
         package var keyFile: String?
         package var keySecretRef: Backup.SecretRef?
@@ -15,12 +19,14 @@ extension ClusterSpec {
 }
 
 extension ClusterSpec {
-    /// The store and the keys with which a standby reads its source's backups; nil without
+    /// The stores and the keys with which a standby reads its source's backups; nil without
     /// `spec.standby`. No other field is set.
     package var standbySource: Backup? {
         guard let standby else { return nil }
         var source = Backup()
         source.store = standby.store.isThere ? standby.store : backup.store
+        let usesBackupStores = !standby.store.isThere && !standby.secondary.isThere
+        source.secondary.store = usesBackupStores ? backup.secondary.store : standby.secondary
         source.keyFile = standbyUsesBackupKeys ? backup.keyFile : standby.keyFile
         source.keySecretRef = standbyUsesBackupKeys ? backup.keySecretRef : standby.keySecretRef
         return source

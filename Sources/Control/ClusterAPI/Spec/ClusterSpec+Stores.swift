@@ -4,12 +4,17 @@ extension ClusterSpec {
         case primary
         case secondary
         case standby
+        case standbySecondary = "standby-secondary"
+
+        /// The store is another cluster's, and is only read.
+        package var isStandby: Bool { self == .standby || self == .standbySecondary }
 
         package var path: String {
             switch self {
             case .primary: "spec.backup.store"
             case .secondary: "spec.backup.secondary.store"
             case .standby: "spec.standby.store"
+            case .standbySecondary: "spec.standby.secondary.store"
             }
         }
     }
@@ -21,6 +26,7 @@ extension ClusterSpec {
             case .primary: backup.store
             case .secondary: backup.secondary.store
             case .standby: standby?.store ?? Backup.Store()
+            case .standbySecondary: standby?.secondary ?? Backup.Store()
             }
         }
         set {
@@ -29,6 +35,10 @@ extension ClusterSpec {
             case .secondary: backup.secondary.store = newValue
             case .standby:
                 if standby != nil || newValue.isThere { standby[or: Standby()].store = newValue }
+            case .standbySecondary:
+                if standby != nil || newValue.isThere {
+                    standby[or: Standby()].secondary = newValue
+                }
             }
         }
     }

@@ -157,6 +157,13 @@ extension EtcdCluster {
                 + "cluster's."
         ),
         .text(
+            "spec.restore.from.timeline",
+            optional: \.spec.restore[or: .init()].timeline,
+            .label(maxLength: 63),
+            "The timeline that latest refers to, as shown by `backup list`. Defaults to the "
+                + "cluster's own, or else to the one that no other has replaced."
+        ),
+        .text(
             "spec.restore.from.file",
             optional: \.spec.restore[or: .init()].file,
             .path,
@@ -236,6 +243,20 @@ extension EtcdCluster {
         ) { subject in
             subject.has("spec.restore.from.cluster") && !subject.has("spec.restore.from.backup")
                 ? "requires spec.restore.from.backup" : nil
+        },
+        .error(
+            "spec.restore.from.timeline",
+            and: "spec.restore.from.backup",
+            cel: CELRule(
+                at: "spec.restore",
+                "!has(self.from) || !has(self.from.timeline) || (has(self.from.backup) "
+                    + "&& self.from.backup == 'latest')",
+                says: "from.timeline requires from.backup: latest"
+            )
+        ) { subject in
+            let restore = subject.cluster.spec.restore
+            return restore?.timeline != nil && restore?.backup != "latest"
+                ? "requires spec.restore.from.backup to be latest" : nil
         },
         .error(
             "spec.restore.from.backup",

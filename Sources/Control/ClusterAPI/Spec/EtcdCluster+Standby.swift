@@ -2,6 +2,7 @@
 extension EtcdCluster {
     static let standbyKeysPath = "spec.standby.encryption.keySecretRef"
     private static let standbyStore = StoreSchema(slot: .standby)
+    private static let standbySecondStore = StoreSchema(slot: .standbySecondary)
 
     static let standbyGroups: [FieldGroup] =
         [
@@ -19,12 +20,23 @@ extension EtcdCluster {
                     + "spec.backup.store."
             ),
             FieldGroup(
+                "spec.standby.secondary",
+                isAlternative: true,
+                "The source's second store, so that the standby can follow while either is gone."
+            ),
+            FieldGroup(
+                standbySecondStore.path,
+                isAlternative: true,
+                "It is only read. Defaults to spec.backup.secondary.store, unless "
+                    + "spec.standby.store is set."
+            ),
+            FieldGroup(
                 "spec.standby.encryption",
                 isAlternative: true,
                 "The keys of the source's backups. Defaults to spec.backup.encryption."
             ),
             FieldGroup.secret(standbyKeysPath, replacing: "keyFile"),
-        ] + standbyStore.groups
+        ] + standbyStore.groups + standbySecondStore.groups
 
     static let standbyFields: [SchemaField<EtcdCluster>] = {
         let source: SchemaField<EtcdCluster> = .text(
@@ -34,6 +46,14 @@ extension EtcdCluster {
             "The source, whose backups the standby follows. Required for a standby."
         )
         let others: [SchemaField<EtcdCluster>] = [
+            .text(
+                "spec.standby.timeline",
+                optional: \.spec.standby[or: .init()].timeline,
+                .label(maxLength: 63),
+                "A timeline as shown by `backup list`. The standby follows the cluster that wrote "
+                    + "it, even if that replaces the standby's data. Set it only if the status "
+                    + "asks you to."
+            ),
             .text(
                 "spec.standby.encryption.keyFile",
                 optional: \.spec.standby[or: .init()].keyFile,
@@ -60,7 +80,7 @@ extension EtcdCluster {
                     + "be undone, and does not stop the source."
             ).absentByDefault,
         ]
-        return [source] + standbyStore.fields + others
+        return [source] + standbyStore.fields + standbySecondStore.fields + others
     }()
 
     static let standbyRules: [SpecRule<EtcdCluster>] = [

@@ -41,7 +41,7 @@ struct StoreSchema: Sendable {
 
     private var fileFields: [Field] {
         let use =
-            slot == .standby
+            slot.isStandby
             ? "Directory that holds the backups."
             : "Directory to store backups in. It is created if its parent exists."
         return [
@@ -55,7 +55,7 @@ struct StoreSchema: Sendable {
     }
 
     private var pvcFields: [Field] {
-        let creation = slot == .standby ? "" : ", which is created if necessary"
+        let creation = slot.isStandby ? "" : ", which is created if necessary"
         return [
             .text(
                 "\(path).pvc.claimName",

@@ -93,6 +93,7 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
 package struct BackupStatus: Hashable, Sendable, Codable {
     /// Where they are.
     package var store: String
+    package var timeline: String?
     /// How many there are.
     package var count: Int
     /// The newest.

@@ -140,6 +140,7 @@ extension EtcdCluster {
 
     private static let backupStatus: [StatusField] = [
         .text("store", "Location of the backup store."),
+        .text("timeline", "Timeline that the cluster writes, as shown by `backup list`."),
         .integer("count", "Number of backups in the store."),
         .text("last", "Name of the latest backup."),
         .time("time", "Time at which the latest backup started."),

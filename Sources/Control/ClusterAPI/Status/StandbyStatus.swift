@@ -1,11 +1,13 @@
 /// How closely a standby follows its source.
 package struct StandbyStatus: Hashable, Sendable, Codable {
     package var source: String
+    package var timeline: String?
     package var backup: String?
     package var revision: Int64?
     package var time: Timestamp?
     package var synced: Timestamp?
     package var lagSeconds: Int64?
+    package var message: String?
 
     package init(source: String) {
         self.source = source
@@ -13,6 +15,7 @@ package struct StandbyStatus: Hashable, Sendable, Codable {
 
     static let fields: [StatusField] = [
         .text("source", "Cluster that is followed."),
+        .text("timeline", "Source's timeline that the data belongs to."),
         .text("backup", "Full backup that the data is based on."),
         .integer("revision", "Source's revision that the data has."),
         .time("time", "When the source saved that revision."),
@@ -21,5 +24,6 @@ package struct StandbyStatus: Hashable, Sendable, Codable {
             "lagSeconds",
             "Seconds since then. It excludes changes that the source has not uploaded."
         ),
+        .text("message", "Why the standby lags, or what else to know before a promotion."),
     ]
 }
