@@ -40,7 +40,7 @@ import Testing
         #expect(none.view.dueBackup?.reason == "the cluster has no backup yet")
         #expect(
             Self.cluster().with { $0.incarnation = 2 }.view.dueBackup?.reason
-                == "the cluster has no backup yet"
+                == "the new timeline has no backup yet"
         )
     }
 
@@ -56,26 +56,50 @@ import Testing
         #expect(seen.view.dueBackup == nil)
     }
 
-    @Test func `a store that no schedule looks at is looked at once a day`() {
+    @Test func `the store is checked every 15 minutes, and every minute while it fails`() {
         var seen = Self.cluster()
-        seen.spec.backup.schedule = nil
-        seen.backups?.count = 1
-        seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 86_400)
-        #expect(seen.view.isStoreCheckDue)
-        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 7200)
+        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 899)
         #expect(!seen.view.isStoreCheckDue)
-        // It may be back.
-        seen.backups?.failure = "the store is away"
+        seen.backups?.unusable = "the store is away"
+        #expect(seen.view.isStoreCheckDue && Self.health(seen) == "False StoreFailing")
+        seen.backups?.unusable = nil
+        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 900)
         #expect(seen.view.isStoreCheckDue)
     }
 
-    @Test func `with a delta log the store is checked every 15 minutes`() {
-        var seen = Self.cluster()
+    private static func health(_ seen: Observation) -> String {
+        let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        return report.condition(.backupHealthy).map { "\($0.status.rawValue) \($0.reason)" } ?? ""
+    }
+
+    @Test func `a restored timeline is claimed and logged before its first backup`() {
+        var seen = Self.cluster().with { record in
+            record.incarnation = 2
+            record.origins = [TimelineOrigin(record.timeline, .restore, began: Orders.now.wall)]
+        }
         seen.spec.backup.continuous.isEnabled = true
-        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 899)
-        #expect(!seen.view.isStoreCheckDue)
-        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 900)
-        #expect(seen.view.isStoreCheckDue)
+        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 1)
+        #expect(seen.view.isStoreCheckDue && !seen.view.isDeltaLogDue)
+        let lineage = seen.known.lineage
+        seen.backups?.claimed = lineage
+        #expect(!seen.view.isStoreCheckDue && seen.view.isDeltaLogDue)
+        #expect(Self.health(seen) == "Unknown NoBackup")
+    }
+
+    @Test func `backups are not healthy while a store is filled, or their key is gone`() {
+        var seen = Self.cluster()
+        var store = StoreObservation(place: "/backups")
+        store.last = seen.backups?.last
+        seen.backups?.stores = [store, store]
+        #expect(Self.health(seen) == "True BackupTaken")
+        seen.backups?.stores?[0].behindSince = Orders.now.wall
+        #expect(Self.health(seen) == "True BackupTaken")
+        seen.backups?.stores?[0].isFilling = true
+        #expect(Self.health(seen) == "False StoreBehind")
+
+        seen = Self.cluster()
+        seen.backups?.missingKey = "1f2e"
+        #expect(Self.health(seen) == "False BackupFailing" && seen.view.dueBackup != nil)
     }
 
     @Test func `the backup after a restore does not count as scheduled`() {

@@ -230,8 +230,8 @@ import Testing
         var record = Orders.record(.planned, launched: false)
         let restores = ["back", "former-life", "data-loss-1"]
         let now = Orders.now.wall
-        record.inherit(FormerLives(uids: ["u1"], restores: restores, revision: 9), at: now)
-        record.inherit(FormerLives(uids: ["u0"], restores: ["back"], revision: 9), at: now)
+        record.inherit(Inheritance(uids: ["u1"], restores: restores, revision: 9), at: now)
+        record.inherit(Inheritance(uids: ["u0"], restores: ["back"], revision: 9), at: now)
         #expect(record.predecessors == ["u0", "u1"])
         // Nobody has asked for the others: their names come again.
         #expect(record.restores?.map(\.id) == ["back"] && record.restores?[0].isDone == true)

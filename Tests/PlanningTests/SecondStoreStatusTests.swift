@@ -15,6 +15,7 @@ import Testing
         var backups = BackupObservation(store: "/a")
         backups.stores = [StoreObservation(place: "/a"), StoreObservation(place: "/b")]
         backups.last = BackupTests.last(ago: 3600)
+        for index in 0...1 { backups.stores?[index].last = BackupTests.last(ago: 3600) }
         backups.looked = ago(300)
         backups.isFollowed = true
         backups.log = LogObservation(incarnation: 1, first: 7, revision: 9)

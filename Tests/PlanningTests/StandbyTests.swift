@@ -121,4 +121,34 @@ import Testing
         record.finishPromotion()
         #expect(record.hasRestored("copied") && record.phase == .bootstrapped)
     }
+
+    @Test func `a restore of a standby is refused in its status, unless the source ran it`() {
+        var seen = following()
+        seen.spec.restore = ClusterSpec.Restore()
+        seen.spec.restore?.id = "copied"
+        #expect(report(seen).warnings?.first?.contains("restore copied is refused") == true)
+        #expect(report(seen).condition(.ready)?.status == .true)
+        seen = seen.with { $0.inheritance = Inheritance(restores: ["copied"]) }
+        #expect(report(seen).warnings == nil)
+    }
+
+    @Test func `a promotion inherits what the standby has learned of its source`() throws {
+        var seen = following()
+        var learned = Inheritance(restores: ["spring", ClusterRecord.promotionID], revision: 1007)
+        learned.replaces = [TimelineID(uid: "older", incarnation: 3)]
+        seen.prepared?.past = learned
+        var record = seen.known
+        record.apply(plan(seen).facts)
+        record.beginPromotion(from: Self.point, asked: Self.now, caveat: nil, at: Self.now)
+        record.finishPromotion()
+        #expect(record.restores?.map(\.id) == ["spring", ClusterRecord.promotionID])
+        let origin = try #require(record.origin)
+        #expect(origin.replaces.map(\.description) == ["older-3", "u0-1"])
+        // Clients may have seen the source's revision 1007.
+        #expect(origin.firstRevision == 1_000_001_007)
+
+        #expect(!record.mayDelete(user: "shop"))
+        record.apply([.user(name: "shop", UserRecord()), .user(name: "shop", nil)])
+        #expect(record.mayDelete(user: "shop"))
+    }
 }

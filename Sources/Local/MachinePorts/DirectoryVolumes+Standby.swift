@@ -114,7 +114,7 @@ extension DirectoryVolumes {
             snapshot: String(path.dropFirst(directory.path.count + 1)) + "/store",
             hasHash: true,
             revision: point.revision,
-            bump: Recovery.leap(from: point.revision)
+            bump: record.promotionBump(from: point)
         )
         try await seed(member, from: staged, token: record.token, in: record)
         try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }

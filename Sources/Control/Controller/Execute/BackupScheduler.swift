@@ -26,6 +26,7 @@ final class BackupScheduler {
     private var notBefore: [BackgroundJob.Kind: Duration] = [:]
     /// The generation of the spec at the last reconcile.
     private var generation: Int64?
+    private var incarnation: Int?
     private var fetch: Fetch?
     /// The start time of the last fetch that recorded a result.
     private var lastFetch: Timestamp?
@@ -46,6 +47,11 @@ final class BackupScheduler {
             generation = seen.generation
             notBefore = [:]
             fetchesWithoutResult = 0
+        }
+        if case .read(let record) = seen.record, incarnation != record.incarnation {
+            // The jobs that a rebuild has interrupted must not delay those of the new timeline.
+            incarnation = record.incarnation
+            notBefore = [:]
         }
         var admitted: [BackgroundJob] = []
         for job in jobs where !running.contains(job.kind) {

@@ -45,6 +45,7 @@ extension Executor {
         if let planned {
             record.want(planned.desired)
             record.sourceFolder = planned.sourceFolder
+            record.inheritance = planned.inheritance
         }
         record.predecessors = predecessors
         if cluster.spec.standby != nil { record.activity = .rebuilding(.standby) }
@@ -71,7 +72,11 @@ extension StepRun {
         var started = try await configured()
         prepare(&started)
         started.activity = restore.map { .rebuilding(.cloning($0)) } ?? .bootstrapping
-        if restore != nil { started.buildWithoutSurvivor(nonce: executor.newUID()) }
+        if restore == nil {
+            started.beginEmptyTimeline(at: clocks.wallNow())
+        } else {
+            started.buildWithoutSurvivor(nonce: executor.newUID())
+        }
         for member in started.members { try await memberData.stamp(member.name, in: started) }
         try await records.save(started)
         await placement.reserve(started)

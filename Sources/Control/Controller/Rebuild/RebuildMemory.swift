@@ -29,10 +29,11 @@ final class RebuildMemory: Sendable {
 }
 
 extension Executor {
-    /// The highest revision in the last status; 0 if that is lost.
-    func highestReportedRevision() async -> Int64 {
-        guard let status = try? await records.status() else { return 0 }
-        let revisions: [Int64?] = [status.revision] + status.members.map(\.revision)
+    /// The highest revision in the last status, or else the one that the timeline began at.
+    func highestReportedRevision(of record: ClusterRecord) async -> Int64 {
+        let status = try? await records.status()
+        let members: [Int64?] = status?.members.map(\.revision) ?? []
+        let revisions: [Int64?] = [status?.revision, record.origin?.firstRevision] + members
         return revisions.compactMap(\.self).max() ?? 0
     }
 
@@ -49,7 +50,7 @@ extension Executor {
         guard case .read(let record) = seen.record, record.recovery?.phase == .building else {
             return
         }
-        seen.reportedRevision = await highestReportedRevision()
+        seen.reportedRevision = await highestReportedRevision(of: record)
         if !accounts.isEmpty {
             // If they cannot be read, the new build reports why.
             let current = try? await passwords?.accounts(for: seen.spec.auth)

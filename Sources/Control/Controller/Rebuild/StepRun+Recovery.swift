@@ -146,7 +146,7 @@ extension StepRun {
             )
             return .notYet("\(name)'s data is damaged: \(error)")
         }
-        let reported = await executor.highestReportedRevision()
+        let reported = await executor.highestReportedRevision(of: record)
         try await changeMembers {
             $0.finishSalvage(snapshot, reportedRevision: reported, at: clocks.wallNow())
         }

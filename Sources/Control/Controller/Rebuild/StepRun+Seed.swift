@@ -23,7 +23,7 @@ extension StepRun {
                 throw OperatorError(.process, what, at: memberData.location(of: name))
             }
             let probed = seen.members.compactMap(\.probe.revision).max() ?? 0
-            let reached = max(probed, await executor.highestReportedRevision())
+            let reached = max(probed, await executor.highestReportedRevision(of: record))
             let snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
             let accounts = try await saveRootUsers()
             try await seedBuilder.seed(seed, from: snapshot, token: token, in: record)
@@ -68,7 +68,7 @@ extension StepRun {
     }
 
     func buildSeed() async throws(OperatorError) -> Outcome {
-        let reported = await executor.highestReportedRevision()
+        let reported = await executor.highestReportedRevision(of: record)
         guard let source = record.recovery?.source,
             let snapshot = record.recovery?.seedSnapshot(reportedRevision: reported),
             let seed = record.successor(from: source)?.members.first
@@ -105,6 +105,7 @@ extension StepRun {
         if let loss = record.lossOfRecovery(status: status, backups: seen.backups, at: now) {
             next.lastDataLoss = loss
         }
+        next.beginTimeline(startingAt: revision, at: now)
         let before = record.clusterID
         try await changeMembers { $0 = next }
         memory.forgetSeed()

@@ -31,7 +31,8 @@ extension ClusterView {
         }
         let now = seen.now.wall
         let sinceAttempt = backups.tried.flatMap { $0 <= now ? now.since($0) : nil }
-        if backups.failures > 0, let sinceAttempt,
+        // A rebuild interrupts a backup, which must not delay the first of the new timeline.
+        if backups.failures > 0, let sinceAttempt, !predatesTimeline(backups.tried),
             sinceAttempt < .seconds(min(1800, 60 << min(backups.failures - 1, 5)))
         {
             return nil
@@ -49,9 +50,11 @@ extension ClusterView {
             // After a recovery or restore, earlier backups no longer describe the cluster.
             let isRebuilt = backups.last.map { $0.incarnation < record.incarnation } ?? false
             return isRebuilt || takesBackups(backups)
-                ? BackupOrder("the cluster has no backup yet") : nil
+                ? BackupOrder("the \(isRebuilt ? "new timeline" : "cluster") has no backup yet")
+                : nil
         }
         guard takesBackups(backups) else { return nil }
+        if backups.missingKey != nil { return BackupOrder("the latest backup's key was removed") }
         if let drill = backups.drill, drill.hasFoundDamage, last.time < drill.time {
             return BackupOrder("the restore drill found a damaged backup")
         }
@@ -73,15 +76,22 @@ extension ClusterView {
         return order
     }
 
+    private func predatesTimeline(_ time: Timestamp?) -> Bool {
+        guard let time, let began = record.origin?.began else { return false }
+        return time < began && began <= seen.now.wall
+    }
+
     private func takesBackups(_ backups: BackupObservation) -> Bool {
         spec.backup.schedule != nil || spec.backup.continuous.isEnabled || backups.hasUnsaved
     }
 
-    /// The delta log has no writer, and has a full backup to start from.
+    /// The delta log has no writer, and has a full backup or the timeline's origin to start from.
     package var isDeltaLogDue: Bool {
         guard let backups = seen.backups, spec.backup.continuous.isEnabled, !backups.isFollowed,
-            permits(.backups), backups.last?.incarnation == record.incarnation
+            permits(.backups)
         else { return false }
+        let hasOrigin = record.origin?.isRepeatable == true && backups.claimed == record.lineage
+        guard hasOrigin || backups.last?.incarnation == record.incarnation else { return false }
         // Once a diverged cluster reached the log's revision, two histories would look like one.
         if let log = backups.log, log.incarnation == record.incarnation, log.isAstray == true {
             return false
@@ -99,8 +109,15 @@ extension ClusterView {
         }
         if backups.isCatchUpDue(lastCheck: last, at: seen.now.wall) { return true }
         let age = seen.now.wall.since(last)
-        // One lost segment makes all later ones useless until the next full backup.
-        if spec.backup.continuous.isEnabled, record.desired == .up { return age >= .seconds(900) }
+        // The check tells the stores that a new timeline has replaced the data that they have.
+        if let origin = record.origin, origin.cause != .empty, backups.claimed != record.lineage,
+            backups.last?.incarnation != record.incarnation
+        {
+            return predatesTimeline(last) || age >= .seconds(15)
+        }
+        if backups.unusable != nil { return age >= .seconds(60) }
+        // BackupHealthy rests on this, and a lost segment makes all later ones useless.
+        if record.desired == .up { return age >= .seconds(900) }
         return age >= .seconds(backups.failure == nil ? 86_400 : 3600)
     }
 

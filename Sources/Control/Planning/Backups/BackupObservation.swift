@@ -59,6 +59,12 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var failure: String?
     /// True if the last backup failed for lack of space on the disk that stages it.
     package var lacksSpace: Bool?
+    /// Why no restore would work, as of the last check: the store or the key is out of reach.
+    package var unusable: String?
+    /// The ID of the key that the latest backup needs, if the spec no longer has it.
+    package var missingKey: String?
+    /// The last timeline that this operator has claimed in the store, and may write.
+    package var claimed: String?
     /// What the store has lost or changed.
     package var problems: [String] = []
     /// Conditions of the store that need attention but do not affect new backups.

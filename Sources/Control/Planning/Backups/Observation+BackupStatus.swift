@@ -38,6 +38,9 @@ extension Observation {
     var backupStatus: BackupStatus? {
         guard let backups else { return nil }
         var status = BackupStatus(store: backups.store)
+        if case .read(let record) = record, record.phase == .bootstrapped {
+            status.timeline = record.lineage
+        }
         status.count = backups.count
         status.last = backups.last?.name
         status.time = backups.last?.time
@@ -85,6 +88,16 @@ extension Observation {
                 return (.unknown, .noBackup, "the cluster has no backup yet")
             }
             return (.false, .backupFailing, "the cluster has no backup\(trouble)")
+        }
+        if let problem = backups.unusable { return (.false, .storeFailing, problem) }
+        if case .read(let record) = record, last.incarnation != record.incarnation {
+            let what = "timeline \(record.lineage) has no backup yet"
+            if backups.failure == nil { return (.unknown, .noBackup, what) }
+            return (.false, .backupFailing, what + trouble)
+        }
+        if let key = backups.missingKey {
+            let what = "backup \(last.name) needs encryption key \(key), which spec.backup lacks"
+            return (.false, .backupFailing, "\(what); put the key back, or take a new backup")
         }
         let objectives = spec.backup.objectives
         // What was saved since counts as well.

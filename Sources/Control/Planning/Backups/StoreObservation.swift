@@ -7,6 +7,8 @@ package struct StoreObservation: Hashable, Sendable, Codable {
     package var last: BackupObservation.Summary?
     /// The time of the oldest backup or segment that it has to copy from the other store.
     package var behindSince: Timestamp?
+    /// It lacks full backups that the other store has, or has not been compared with it yet.
+    package var isFilling: Bool?
     /// Why it could not be listed or written.
     package var failure: String?
     /// It does not refuse to create an object twice, so it cannot keep out a second operator.
@@ -41,7 +43,12 @@ extension BackupObservation {
             return (.storeFailing, "\(name) is failing: \(failure)")
         }
         for (name, store) in zip(names, stores) {
-            guard let since = store.behindSince, since <= limit else { continue }
+            // A full backup that only one store took is found by the next check.
+            let isFilling = store.isFilling == true || store.last?.incarnation != last?.incarnation
+            if isFilling, store.behindSince == nil {
+                return (.storeBehind, "\(name) is not known to have the backups yet")
+            }
+            guard let since = store.behindSince, isFilling || since <= limit else { continue }
             let time = Timestamp(seconds: since.seconds)
             return (.storeBehind, "\(name) is catching up; it lacks data from as early as \(time)")
         }
@@ -67,6 +74,6 @@ extension BackupObservation {
         let changes = uploads.compactMap(\.changed)
         if changes.contains(where: { lastCheck < $0 && $0 <= now }) { return true }
         if stores.contains(where: { $0.failure != nil }) { return age >= .seconds(600) }
-        return stores.contains { $0.behindSince != nil }
+        return stores.contains { $0.behindSince != nil || $0.isFilling == true }
     }
 }

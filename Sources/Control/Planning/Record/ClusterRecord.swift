@@ -64,6 +64,12 @@ package struct ClusterRecord: Hashable, Sendable {
     /// restored from; nil if there are none. The next cluster with this name does not start from
     /// their backups.
     package var predecessors: [String]?
+    /// How the last timelines began, oldest first. Use `origin` for the current one.
+    package var origins: [TimelineOrigin]?
+    /// What a standby has learned from its source's backups, for its promotion.
+    @Shared package var inheritance: Inheritance?
+    /// Every user that was declared for a promoted cluster; nil if it was never a standby.
+    package var ownUsers: [String]?
     /// Set until every member has the desired configuration.
     @Shared package var rollout: Rollout?
     /// The defaults of the operator version that first accepted the cluster. They are pinned
@@ -295,7 +301,7 @@ extension ClusterRecord: Codable {
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
-        case source, sourceFolder
+        case source, sourceFolder, origins, inheritance, ownUsers
         case unmanagedVoters = "strangers"
     }
 
@@ -332,6 +338,8 @@ extension ClusterRecord: Codable {
         replaced = try fields.optional(.replaced)
         restores = try fields.optional(.restores)
         predecessors = try fields.optional(.predecessors)
+        origins = try fields.optional(.origins)
+        ownUsers = try fields.optional(.ownUsers)
         defaults = try fields.optional(.defaults)
         objectDefaults = try fields.optional(.objectDefaults)
         scheduleOffset = try fields.optional(.scheduleOffset)
@@ -343,6 +351,7 @@ extension ClusterRecord: Codable {
         lastDataLoss = try fields.optional(.lastDataLoss)
         rollout = try fields.optional(.rollout)
         retiringTLS = try fields.optional(.retiringTLS)
+        inheritance = try fields.optional(.inheritance)
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -369,6 +378,9 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(restores, forKey: .restores)
         try fields.encodeIfPresent(lastDataLoss, forKey: .lastDataLoss)
         try fields.encodeIfPresent(predecessors, forKey: .predecessors)
+        try fields.encodeIfPresent(origins, forKey: .origins)
+        try fields.encodeIfPresent(inheritance, forKey: .inheritance)
+        try fields.encodeIfPresent(ownUsers, forKey: .ownUsers)
         try fields.encodeIfPresent(rollout, forKey: .rollout)
         try fields.encodeIfPresent(defaults, forKey: .defaults)
         try fields.encodeIfPresent(objectDefaults, forKey: .objectDefaults)

@@ -32,7 +32,8 @@ package func status(
     status.backup = seen.backupStatus
     status.restore = seen.restoreStatus
     status.restores = seen.restoreHistory
-    status.warnings = seen.specWarnings.isEmpty ? nil : seen.specWarnings
+    let warnings = seen.specWarnings + [StandbyView(seen)?.refusedRestore].compactMap(\.self)
+    status.warnings = warnings.isEmpty ? nil : warnings
     status.judgeAuthentication(seen)
     status.auth = seen.authStatus
     status.tls = seen.tlsStatus

@@ -15,6 +15,8 @@ package enum Fact: Hashable, Sendable {
     case user(name: String, UserRecord?)
     /// The cluster serves for the first time since its last restore.
     case restoreServed(at: Timestamp)
+    /// A standby has read this in its source's backups, which may be gone at the promotion.
+    indirect case inheritance(Inheritance)
     /// The member's data is corrupt. This is kept on its volume, not in the record.
     case damaged(member: String, reason: String)
 
@@ -22,13 +24,18 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
-        case .hasLog, .restoreServed, .damaged, .user: false
+        case .hasLog, .restoreServed, .damaged, .user, .inheritance: false
         }
     }
 
     package static func unrecorded(in record: ClusterRecord, _ seen: Observation) -> [Fact] {
         var facts: [Fact] = seen.members.compactMap { member in
             member.unmarkedDamage.map { .damaged(member: member.name, reason: $0) }
+        }
+        if record.isStandby, seen.prepared?.standby != nil, let found = seen.prepared?.past,
+            found != record.inheritance
+        {
+            facts.append(.inheritance(found))
         }
         guard record.phase != .planned else { return facts }
         for member in record.members {
@@ -70,6 +77,8 @@ extension ClusterRecord {
                 var known = users ?? [:]
                 known[name] = entry
                 users = known.isEmpty ? nil : known
+                if !mayDelete(user: name) { ownUsers?.append(name) }
+            case .inheritance(let found): inheritance = found
             case .rejoined(let member): readmit(member)
             case .restoreServed(let time):
                 if let last = restores?.indices.last { restores?[last].served = time }

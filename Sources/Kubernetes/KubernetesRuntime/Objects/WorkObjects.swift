@@ -198,6 +198,8 @@ extension ClusterRecord {
     var wantsWorkPod: Bool {
         if accepted.spec.backup.store.isThere || recovery?.restore != nil { return true }
         if replaced != nil || isStandby { return true }
+        // The restore is repeated if its first member is lost.
+        if restores?.last?.awaitsService == true { return true }
         if accepted.metadata.annotations[EtcdCluster.workPodAnnotation] != nil { return true }
         guard let restore = accepted.spec.restore else { return false }
         return !hasRestored(restore.id)

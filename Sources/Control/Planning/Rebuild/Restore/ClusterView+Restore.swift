@@ -38,8 +38,20 @@ extension ClusterView {
     }
 
     private var mayRestoreAutomatically: Bool {
-        spec.healing.dataLoss.policy == .automatic && seen.backups?.last != nil
+        spec.healing.dataLoss.policy == .automatic && (seen.backups?.last != nil || mayRepeatOrigin)
             && !record.hasRestored(dataLossRestore.id)
+    }
+
+    /// The data that the timeline began with can replace lost data, unless the cluster has served
+    /// for so long without backups that only a user can tell.
+    private var mayRepeatOrigin: Bool {
+        guard let origin = record.origins?.last(where: { $0.cause != .recovery }),
+            origin.isRepeatable
+        else { return false }
+        if record.restores?.last?.awaitsService == true { return true }
+        guard spec.backup.store.isThere else { return false }
+        return spec.backup.continuous.isEnabled
+            || seen.now.wall.since(origin.began) < .seconds(86_400)
     }
 
     private var dataLossRestore: ClusterSpec.Restore {

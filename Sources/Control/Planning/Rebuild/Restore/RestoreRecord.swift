@@ -39,23 +39,6 @@ package struct RestoreRecord: Hashable, Sendable, Codable {
     package var awaitsService: Bool { isDone && asked != nil && served == nil }
 }
 
-/// What a backup store shows about a cluster's earlier incarnations, after all its local state was
-/// lost.
-package struct FormerLives: Hashable, Sendable, Codable {
-    /// The UIDs of the earlier clusters with this name.
-    package var uids: [String]
-    /// The IDs of the restores that ran in the incarnation being restored.
-    package var restores: [String]
-    /// The highest revision of any backup.
-    package var revision: Int64
-
-    package init(uids: [String], restores: [String], revision: Int64) {
-        self.uids = uids
-        self.restores = restores
-        self.revision = revision
-    }
-}
-
 /// A snapshot that was fetched and verified for a restore, or why that failed. Stored as
 /// `restore/state.json`, which pins the request: `latest` keeps meaning the same backup (safety
 /// rule 2).
@@ -77,8 +60,11 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     package var backup: String?
     /// When the backup was taken; nil if unknown.
     package var asOf: Timestamp?
-    /// Nil if the cluster's own store has no earlier incarnations, or was not checked.
-    package var past: FormerLives?
+    /// Nil if the store has no earlier timelines, or was not checked.
+    @Shared package var past: Inheritance?
+    /// Where the data is from, and that timeline's ancestors; nil for a file or URL.
+    @Shared package var parent: TimelineOrigin.Parent?
+    package var ancestors: [TimelineID]?
     /// Why the fetch failed; nil if it succeeded.
     package var failure: String?
     /// True if it failed for lack of space on the disk that it fetches to.
@@ -107,7 +93,8 @@ extension ClusterSpec.Restore {
         let target = time.map { ["\($0)"] } ?? revision.map { ["\($0)"] } ?? []
         // Adding `allowOldUsers` to a refused request makes it a new request.
         let consent = allowsOldUsers == true ? ["old users"] : []
-        return ([backup, cluster, file, url].map { $0 ?? "" } + target + consent)
+        let choice = timeline.map { ["timeline \($0)"] } ?? []
+        return ([backup, cluster, file, url].map { $0 ?? "" } + target + consent + choice)
             .joined(separator: "\n")
     }
 }
@@ -152,21 +139,6 @@ extension ClusterRecord {
         }
     }
 
-    /// Records the UIDs and completed restores of earlier incarnations, so that none of those
-    /// restores runs again (safety rule 1).
-    package mutating func inherit(_ past: FormerLives, at now: Timestamp) {
-        predecessors = Set((predecessors ?? []) + past.uids).sorted()
-        for id in past.restores where !hasRestored(id) && RestoreOrigin(id: id) == .requested {
-            var restore = RestoreRecord(
-                id: id,
-                begun: now,
-                source: "an earlier cluster with this name",
-                revision: 0
-            )
-            restore.isDone = true
-            restores = (restores ?? []) + [restore]
-        }
-    }
 }
 
 extension Observation {

@@ -34,6 +34,8 @@ package struct StandbyPoint: Hashable, Sendable, Codable {
         self.revision = revision
         self.time = time
     }
+
+    package var timeline: TimelineID { TimelineID(uid: uid, incarnation: incarnation) }
 }
 
 /// Asks for what a standby lacks. All times are by the operator's clock.
@@ -69,6 +71,8 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
     package var isComplete = false
     /// What the store has that the standby cannot follow.
     package var warning: String?
+    /// What a user should know before a promotion, although the standby follows.
+    package var notice: String?
 
     package init(_ order: StandbyOrder) {
         self.order = order

@@ -69,6 +69,8 @@ final class StandbyView {
 
     private var warning: String? { seen.prepared?.standby?.warning }
 
+    private var notice: String? { seen.prepared?.standby?.notice }
+
     private func backoff(after failures: Int) -> Duration {
         let usual: Duration = min(.seconds(300), StandbyView.interval * (1 << min(failures - 1, 6)))
         return seen.promotionAsked == nil ? usual : min(usual, .seconds(failures))
@@ -98,7 +100,8 @@ final class StandbyView {
         let delay: Duration =
             if last.failure != nil {
                 backoff(after: max(last.failures, 1))
-            } else if update.isComplete && !order.isFinal || warning != nil {
+            } else if !order.isFinal && (update.isComplete || update.point == nil) || warning != nil
+            {
                 StandbyView.interval
             } else {
                 .zero
@@ -126,12 +129,23 @@ final class StandbyView {
     /// What a promoted cluster would lack; nil if nothing is known.
     var caveat: String? {
         let users = point?.hasOldUsers == true ? "the last changes to users are missing" : nil
-        let all = [isCaughtUp ? nil : reasonNotToWait, users].compactMap(\.self)
+        let all = [isCaughtUp ? nil : reasonNotToWait, notice, users].compactMap(\.self)
         return all.isEmpty ? nil : all.joined(separator: "; ")
+    }
+
+    /// Says that `spec.restore` does nothing, unless it is one that the source has run.
+    var refusedRestore: String? {
+        guard case .read(let record) = seen.record, let id = seen.spec.restore?.id,
+            record.inheritance?.restores.contains(id) != true, let why = record.obstacleToRestore
+        else { return nil }
+        return "spec.restore: restore \(id) is refused, and will not run after the promotion "
+            + "either: \(why)"
     }
 
     var status: StandbyStatus {
         var status = StandbyStatus(source: source)
+        status.timeline = point?.timeline.description
+        status.message = failure ?? notice
         status.backup = point?.backup
         status.revision = point?.revision
         status.time = point?.time

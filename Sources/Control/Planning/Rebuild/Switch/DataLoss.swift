@@ -25,7 +25,8 @@ extension ClusterRecord {
             if let log, restore.backup != nil, log.revision == restore.revision {
                 time = log.time ?? time
             }
-            recovered = (restore.revision, time)
+            // The same data has a higher revision in a timeline that began with it.
+            recovered = (restore.parent?.revision ?? restore.revision, time)
         } else if let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor {
             source = "member \(survivor)"
             recovered = (salvaged.revision, observed.first { $0.name == survivor }?.revisionTime)

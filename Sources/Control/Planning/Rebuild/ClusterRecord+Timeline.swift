@@ -1,0 +1,84 @@
+package import ClusterAPI
+
+/// The origin of each timeline, which is recorded before its first member starts.
+extension ClusterRecord {
+    /// A timeline without a backup is restored through its origin, and that perhaps through the
+    /// one before. The stores may have none of them, if they were down.
+    private static let keptOrigins = 8
+
+    package var timeline: TimelineID { TimelineID(uid: uid, incarnation: incarnation) }
+
+    /// Nil for an adopted cluster, and for a timeline that an earlier release began.
+    package var origin: TimelineOrigin? { origins?.last { $0.timeline == timeline } }
+
+    package mutating func beginEmptyTimeline(at now: Timestamp) {
+        var origin = newOrigin(.empty, at: now)
+        origin.replaces = predecessorTimelines
+        add(origin)
+    }
+
+    /// For the record that has just succeeded the old cluster's.
+    ///
+    /// - Parameter revision: The one that the seed starts at.
+    package mutating func beginTimeline(startingAt revision: Int64, at now: Timestamp) {
+        var origin = newOrigin(.recovery, at: now)
+        origin.firstRevision = revision
+        if let restore = recovery?.restore {
+            let isClone = restore.parent.map { $0.cluster != "\(cluster)" } ?? false
+            origin.cause = isClone ? .clone : .restore
+            origin.restore = restore.id
+            origin.parent = restore.parent
+            origin.dataRevision = restore.revision
+            origin.ancestors += restore.ancestors ?? []
+            origin.replaces += restore.past?.replaces ?? []
+        } else {
+            origin.dataRevision = recovery?.salvaged?.revision ?? 0
+            origin.parent = TimelineOrigin.Parent(
+                cluster: "\(cluster)",
+                timeline: TimelineID(uid: uid, incarnation: incarnation - 1),
+                backup: nil,
+                revision: origin.dataRevision
+            )
+        }
+        origin.replaces += predecessorTimelines
+        add(origin)
+    }
+
+    mutating func beginTimeline(promoting point: StandbyPoint, at now: Timestamp) {
+        // An earlier attempt may have had other data.
+        origins = nil
+        var origin = newOrigin(.promotion, at: now)
+        origin.parent = TimelineOrigin.Parent(
+            cluster: point.source,
+            timeline: point.timeline,
+            backup: point.backup,
+            revision: point.revision
+        )
+        origin.dataRevision = point.revision
+        origin.firstRevision = point.revision + promotionBump(from: point)
+        origin.replaces = (inheritance?.replaces ?? []) + predecessorTimelines
+        origin.ancestors = inheritance?.ancestors ?? []
+        add(origin)
+    }
+
+    /// Only the UIDs of these clusters are known.
+    private var predecessorTimelines: [TimelineID] {
+        (predecessors ?? []).map { TimelineID(uid: $0, incarnation: 1) }
+    }
+
+    private func newOrigin(_ cause: TimelineOrigin.Cause, at now: Timestamp) -> TimelineOrigin {
+        var origin = TimelineOrigin(timeline, cause, began: now)
+        origin.ancestors = origins?.last?.ancestors ?? []
+        origin.replaces = origins?.last?.replaces ?? []
+        origin.restores = (restores ?? []).map(\.id).filter { RestoreOrigin(id: $0) == .requested }
+        return origin
+    }
+
+    private mutating func add(_ new: TimelineOrigin) {
+        var origin = new
+        let parent = origin.parent.map { [$0.timeline] } ?? []
+        origin.ancestors = (origin.ancestors + parent).filter { $0.uid != uid }.lastOfEach
+        origin.replaces = (origin.replaces + origin.ancestors).filter { $0.uid != uid }.lastOfEach
+        origins = ((origins ?? []) + [origin]).suffix(Self.keptOrigins)
+    }
+}

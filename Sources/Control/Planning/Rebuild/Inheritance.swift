@@ -1,0 +1,54 @@
+package import ClusterAPI
+
+/// What a new cluster takes over from those whose backups it starts from, besides the data.
+package struct Inheritance: Hashable, Sendable, Codable {
+    /// The UIDs of the earlier clusters with this name.
+    package var uids: [String]
+    /// The IDs of the restores that the source has run.
+    package var restores: [String]
+    /// Clients may have seen this revision.
+    package var revision: Int64
+    /// The users that the source's operator manages; nil if unknown.
+    package var users: [String]?
+    /// The timelines whose place the new cluster takes.
+    package var replaces: [TimelineID]?
+    /// The timelines of other clusters that a standby's source has its data from.
+    package var ancestors: [TimelineID]?
+
+    package init(
+        uids: [String] = [],
+        restores: [String] = [],
+        revision: Int64 = 0,
+        users: [String]? = nil
+    ) {
+        self.uids = uids
+        self.restores = restores
+        self.revision = revision
+        self.users = users
+    }
+}
+
+extension ClusterRecord {
+    /// Records the earlier clusters, and their restores so that none runs again (safety rule 1).
+    package mutating func inherit(_ past: Inheritance, at now: Timestamp) {
+        let uids = Set((predecessors ?? []) + past.uids).sorted()
+        predecessors = uids.isEmpty ? nil : uids
+        for id in past.restores where !hasRestored(id) && RestoreOrigin(id: id) == .requested {
+            var restore = RestoreRecord(
+                id: id,
+                begun: now,
+                source: "an earlier cluster with this name",
+                revision: 0
+            )
+            if isStandby { restore.source = "the standby's source" }
+            restore.isDone = true
+            restores = (restores ?? []) + [restore]
+        }
+    }
+
+    /// False for a user that came with a promotion, and was never declared for this cluster.
+    package func mayDelete(user: String) -> Bool { ownUsers?.contains(user) ?? true }
+
+    /// The operator of a standby's source manages this user, so it is not an administrator's.
+    package func sourceManages(user: String) -> Bool { inheritance?.users?.contains(user) ?? false }
+}
