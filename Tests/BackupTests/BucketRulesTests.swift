@@ -202,6 +202,18 @@ import Testing
         #expect(contents.lost.isEmpty && contents.deltas.isEmpty)
     }
 
+    @Test func `a mark that a retention policy protects is no failure, and goes later`() throws {
+        try series.delete(try add(1))
+        bucket.undeletable = ["full-1.deleted"]
+        let contents = try series.contents()
+        let later = try #require(contents.deleted["full-1"]).advanced(by: .seconds(90_000))
+        #expect(try series.purge(contents, at: later) == ["full-1"])
+        #expect(try series.contents().deleted["full-1"] != nil)
+        bucket.undeletable = []
+        #expect(try series.purge(try series.contents(), at: later).isEmpty)
+        #expect(try series.contents().deleted.isEmpty)
+    }
+
     @Test func `a backup that cannot be deleted does not keep the others`() throws {
         for number in 1...2 { try series.delete(try add(number)) }
         bucket.undeletable = ["full-1.json"]

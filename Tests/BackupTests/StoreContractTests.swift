@@ -26,6 +26,8 @@ import Testing
                 _ = try store.create(name, [1])
             }
             #expect(try store.list("p", startingWith: "delta-12-").map(\.name) == ["p/delta-12-a"])
+            let later = try store.list("p", startingWith: "delta-", after: "delta-12-a")
+            #expect(later.map(\.name) == ["p/delta-120-a"])
             try Self.checkCreation(store)
             try Self.checkRemoval(store)
         }

@@ -68,6 +68,10 @@ package struct Backup: Hashable, Sendable, Codable {
     /// etcd's count of changes of users and roles, before the copy was begun; nil where nobody
     /// could tell.
     package var authRevision: UInt64?
+    /// How its timeline began; nil for a safety backup, and where that is unknown.
+    package var origin: TimelineOrigin?
+    /// The users that the operator managed; nil if unknown.
+    package var users: [String]?
     /// The cluster's declaration at that time; nil where only the rest is remembered.
     package var resource: FieldTree?
 
@@ -147,6 +151,7 @@ package struct Backup: Hashable, Sendable, Codable {
         return format >= 1 && parts.allSatisfy { !$0.isEmpty && !$0.contains("/") && $0 != ".." }
             && self.manifestName == manifestName
             && (0...DeltaObject.mostRevisions).contains(revision)
+            && origin?.isPlausible != false
             && [snapshot.size, object.size].allSatisfy((0...Backup.largest).contains)
     }
 }

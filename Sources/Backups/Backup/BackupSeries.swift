@@ -12,6 +12,8 @@ import FoundationEssentials
 ///         delta-*                         what has changed between two revisions (`DeltaObject`),
 ///                                         also with `.damaged` at its end
 ///         epoch-<number>                  who may write
+///     <namespace>/<cluster>/timelines/<uid>-<incarnation>     how that timeline began
+///     <namespace>/<cluster>/stores/<random>                   tells two stores apart
 ///
 /// Everything that is known of backups can be read from there (safety rule 29).
 ///
@@ -23,8 +25,7 @@ package struct BackupSeries {
     package let cluster: ClusterName
     /// There is a key: what has no seal and should have one is not trusted.
     package var hasKey = false
-    /// Set by a restore that could list only one of two stores: `Contents.Outage.caveat`.
-    package var caveat: String?
+
     let preferred = PreferredStore()
 
     static let manifestLimit = 1 << 20
@@ -72,6 +73,15 @@ package struct BackupSeries {
         package var epochs: [String: Int] = [:]
         /// The lineages that have any object in the store.
         package var lineages: Set<String> = []
+        package var origins: [TimelineID: TimelineOrigin] = [:]
+        /// The timelines whose origin is an object of its own in this store.
+        package var announced: Set<TimelineID> = []
+        /// The objects that identify this store.
+        var markers: Set<String> = []
+        /// The `.deleted` and `.damaged` objects of backups that are gone.
+        var leftoverMarks: [String] = []
+        /// Segments that should be encrypted and are not. They are not among `deltas`.
+        package var unsealedDeltas: [DeltaObject] = []
         /// When something was stored last, by the store's clock.
         package var newest: Timestamp?
         /// When that was found, by this machine's clock.
@@ -89,13 +99,15 @@ package struct BackupSeries {
         /// Those that may be chosen without being named.
         package var trusted: [Backup] { kept.filter { !unsealed.contains($0.name) } }
 
-        /// One by its name, or `latest`.
+        /// A backup by its name. `latest` is the newest full backup of the cluster that
+        /// `TimelineChoice` chooses, and nil if the choice is ambiguous.
         ///
-        /// - Parameter uid: Whose the latest should be, if there is one: others may have had the
-        ///   cluster's name, or have it elsewhere.
+        /// - Parameter uid: That cluster's backups come first, if it has any.
         package func backup(_ name: String, of uid: String? = nil) -> Backup? {
             guard name == "latest" else { return backups.first { $0.name == name } }
-            return present.last { $0.uid == uid } ?? present.last
+            let all = timelines.filter { !$0.backups.isEmpty }
+            return TimelineChoice(uid.map { .cluster($0) } ?? .name, among: all).timeline?.backups
+                .last
         }
 
         /// Passes over what has no seal and came after what has one.
@@ -108,11 +120,13 @@ package struct BackupSeries {
                 guard let sealed = first[backup.uid], sealed.time < backup.time else { continue }
                 unsealed.insert(backup.name)
             }
-            deltas.removeAll { part in
-                first.values.contains { sealed in
-                    sealed.lineage == part.lineage && sealed.revision < part.first && !part.isSealed
-                }
+            func isUntrusted(_ part: DeltaObject) -> Bool {
+                guard !part.isSealed, let id = TimelineID(part.lineage), let sealed = first[id.uid]
+                else { return false }
+                return (sealed.incarnation, sealed.revision) < (id.incarnation, part.first)
             }
+            unsealedDeltas += deltas.filter(isUntrusted)
+            deltas.removeAll(where: isUntrusted)
         }
 
         /// What the clusters were, the newest last. Those that a clock has dated into the future
@@ -164,6 +178,11 @@ package struct BackupSeries {
             let parts = object.name.split(separator: "/")
             guard parts.count == 4, let last = parts.last else { continue }
             let lineage = String(parts[2])
+            if object.name.hasPrefix(originsFolder + "/")
+                || object.name.hasPrefix(markersFolder + "/")
+            {
+                continue
+            }
             contents.lineages.insert(lineage)
             if last.hasSuffix(".deleted") {
                 contents.deleted[String(last.dropLast(8))] = object.stored
@@ -230,15 +249,22 @@ package struct BackupSeries {
         for backup in contents.backups.reversed() where backup.cause != .safety {
             contents.epochs[backup.lineage] = contents.epochs[backup.lineage] ?? backup.epoch
         }
+        contents.leftoverMarks = objects.map(\.name).filter { name in
+            guard name.hasSuffix(".deleted") || name.hasSuffix(".damaged"), name.contains("/full-")
+            else { return false }
+            return !manifests.contains("\(name.dropLast(8)).json")
+        }
+        contents.markers = Set(all.map(\.name).filter { $0.hasPrefix(markersFolder + "/") })
+        try readOrigins(among: all, into: &contents) { (uid ?? $0) == $0 && !others.contains($0) }
         if hasKey { contents.distrustUnsealed() }
         try segments.apply(to: &contents, of: self)
         return contents
     }
 
-    private var folder: String { "\(cluster.namespace)/\(cluster.name)" }
+    package var folder: String { "\(cluster.namespace)/\(cluster.name)" }
 
     /// The names that a backup's manifest and data can have, the manifest first.
-    private func objectNames(of backup: String, _ lineage: String) -> [String] {
+    func objectNames(of backup: String, _ lineage: String) -> [String] {
         ["json", "db.zst", "db.zst.sealed"].map { "\(folder)/\(lineage)/\(backup).\($0)" }
     }
 
@@ -250,7 +276,7 @@ package struct BackupSeries {
         return nil
     }
 
-    private static let tooNew = "its manifest requires a newer etcd-operator"
+    static let tooNew = "its manifest requires a newer etcd-operator"
 
     func manifest(_ name: String) throws(StoreError) -> Backup {
         let bytes = try store.read(name, atMost: BackupSeries.manifestLimit)
@@ -394,92 +420,4 @@ package struct BackupSeries {
             throw StoreError(error.kind, "\(backup.name) cannot be used: \(error)")
         }
     }
-
-    /// Has a backup go in a day. Until then `restoreDeleted` takes that back.
-    package func delete(_ backup: Backup) throws(StoreError) {
-        _ = try store.create(backup.tombstoneName, [])
-    }
-
-    package func restoreDeleted(_ backup: Backup) throws(StoreError) {
-        try store.remove(backup.tombstoneName)
-    }
-
-    /// Removes what was to go for a day, and what uploads have left that ended long ago. The
-    /// manifest goes first: without one nobody takes the rest for a backup.
-    ///
-    /// - Returns: The names of the backups that are gone.
-    /// - Throws: The first error, after trying the other objects too.
-    package func purge(_ contents: Contents, at now: Timestamp) throws(StoreError) -> [String] {
-        let limit = now.advanced(by: .zero - BackupSeries.grace)
-        var gone: [String] = []
-        var failures: [StoreError] = []
-        // Stops at the first error, so that a manifest never outlives its data.
-        func remove(inOrder names: [String]) -> Bool {
-            let isHopeless = failures.count >= BackupSeries.maxPurgeFailures
-            if isHopeless || failures.last?.kind == .unavailable { return false }
-            do throws(StoreError) {
-                for name in names { try store.remove(name) }
-                return true
-            } catch {
-                failures.append(error)
-                return false
-            }
-        }
-        for backup in contents.backups + contents.damaged {
-            guard let since = contents.deleted[backup.name], since < limit else { continue }
-            var names = [backup.manifestName, backup.objectName]
-            if contents.damaged.contains(backup) { names.append(backup.damageName) }
-            names.append(backup.tombstoneName)
-            if remove(inOrder: names) { gone.append(backup.name) }
-        }
-        for backup in contents.unreadable {
-            guard let since = contents.deleted[backup.name], since < limit else { continue }
-            let stem = "\(folder)/\(backup.lineage)/\(backup.name)"
-            let markers = ["\(stem).damaged", "\(stem).deleted"]
-            let names = objectNames(of: backup.name, backup.lineage) + markers
-            if remove(inOrder: names) { gone.append(backup.name) }
-        }
-        for object in contents.unfinished where object.stored < limit {
-            _ = remove(inOrder: [object.name])
-        }
-        // Parts of the log that no backup is before lead nowhere.
-        let left = contents.backups.filter { !gone.contains($0.name) }
-        let oldest = Dictionary(left.map { ($0.lineage, $0.revision) }, uniquingKeysWith: min)
-        func isSpent(_ part: DeltaObject) -> Bool {
-            part.time < limit && part.last <= oldest[part.lineage] ?? .max
-        }
-        if contents.problems.isEmpty {
-            let damaged = contents.damagedDeltas.filter(isSpent)
-            let parts = (contents.deltas.filter(isSpent) + damaged).map(name(of:))
-            do throws(StoreError) {
-                try store.remove(parts + damaged.map(damageName(of:)))
-            } catch {
-                failures.append(error)
-            }
-        }
-        // Whoever may not look for them has to have the bucket's own rules see to them.
-        try? store.abandonUploads(folder, before: limit)
-        if let failure = failures.first { throw failure }
-        return gone
-    }
-
-    /// Without the permission to delete, every further attempt would only delay the backup.
-    private static let maxPurgeFailures = 20
-
-    /// Removes at once what is left of a backup that cannot be used.
-    package func discard(_ name: String, of contents: Contents) throws(StoreError) {
-        guard let problem = contents.problems[name], !problem.contains(BackupSeries.tooNew) else {
-            throw StoreError(
-                .denied,
-                "cannot delete \(name): a newer etcd-operator may be able to use it"
-            )
-        }
-        let parts = try store.list(folder).map(\.name).filter { part in
-            part.split(separator: "/").last?.hasPrefix("\(name).") == true
-        }
-        for part in parts { try store.remove(part) }
-    }
-
-    /// How long what is deleted can be had back.
-    package static let grace = Duration.seconds(86_400)
 }

@@ -29,6 +29,7 @@ package enum Retention {
     ///   - limit: None can be of a later time (`Contents.limit`): one that says so was taken while
     ///     a clock was wrong, and must not outlive those that were taken since.
     ///   - restored: The backup that a recent restore went on from; it stays (safety rule 30).
+    ///   - needed: Other backups that stay, and why, by their names.
     ///   - restoreTime: When the cluster was last restored.
     ///   - isContinuous: The cluster writes a delta log.
     package static func verdicts(
@@ -37,19 +38,22 @@ package enum Retention {
         at now: Timestamp,
         upTo limit: Timestamp? = nil,
         restored: String? = nil,
+        needed: [String: String] = [:],
         restoreTime: Timestamp? = nil,
         isContinuous: Bool = false
     ) -> [Verdict] {
         let byTime = backups.sorted { ($0.time, $0.name) < ($1.time, $1.name) }
         let ordered = byTime.withoutFuture(limit)
-        let present = ordered.last?.lineage
+        var contents = BackupSeries.Contents()
+        contents.backups = ordered
+        let present = (contents.backup("latest") ?? ordered.last)?.lineage
         let isRestoreRecent = restoreTime.map { now.since($0) < recoveryWindow } ?? false
         var verdicts: [Verdict] = []
         for lineage in ordered.map(\.lineage).uniqued {
             let own = ordered.filter { $0.lineage == lineage }
             var reasons = reasons(to: own, policy, at: now)
             if isContinuous {
-                for backup in needed(of: own, toCover: recoveryWindow, at: now) {
+                for backup in Self.needed(of: own, toCover: recoveryWindow, at: now) {
                     reasons[backup.name] = "needed to restore any time of the last day"
                 }
             }
@@ -60,6 +64,7 @@ package enum Retention {
             for backup in own where backup.name == restored {
                 reasons[backup.name] = "used by the last restore"
             }
+            reasons.merge(needed) { known, _ in known }
             var spared = Set(own.suffix(lineage == present ? least : 1).map(\.name))
             // What a restore has saved may be the last; changes were saved after the one before.
             if let full = own.last(where: { $0.cause != .safety }) { spared.insert(full.name) }

@@ -33,7 +33,7 @@ extension BackupSeries.Contents {
     /// `latest`. Nil if no unreadable backup affects the choice.
     package func unreadableBackup(_ name: String, of uid: String? = nil) -> UnreadableBackup? {
         guard name == "latest" else { return unreadable.first { $0.name == name } }
-        let chosen = backup(name, of: uid)
+        let chosen = present.last { $0.uid == uid } ?? present.last
         let candidates = unreadable.filter { other in
             if deleted[other.name] != nil { return false }
             guard let chosen else { return true }

@@ -74,11 +74,17 @@ package struct DeltaObject: Hashable, Sendable {
 
     /// Its name below the folder of its lineage.
     package var fileName: String {
-        "delta-\(digits(first))-\(digits(last))-\(time.milliseconds)-\(hash)-\(previous)"
+        Self.prefix(startingAt: first)
+            + "\(Self.digits(last))-\(time.milliseconds)-\(hash)-\(previous)"
             + ".zst\(isSealed ? ".sealed" : "")"
     }
 
-    private func digits(_ revision: Int64) -> String {
+    /// How the names of the segments with this first revision begin.
+    package static func prefix(startingAt revision: Int64) -> String {
+        "delta-\(digits(revision))-"
+    }
+
+    private static func digits(_ revision: Int64) -> String {
         let text = String(revision)
         return String(repeating: "0", count: 19 - text.count) + text
     }
@@ -143,10 +149,17 @@ extension BackupSeries.Contents {
     ///
     /// - Parameter target: The revision at which they may end.
     package func deltas(after backup: Backup, upTo target: Int64 = .max) -> [DeltaObject] {
-        if backup.isAstray == true { return [] }
+        backup.isAstray == true
+            ? [] : deltas(of: backup.lineage, after: backup.revision, upTo: target)
+    }
+
+    /// The segments that continue a timeline from a revision, in order and without a gap.
+    package func deltas(of lineage: String, after start: Int64, upTo target: Int64 = .max)
+        -> [DeltaObject]
+    {
         var chain: [DeltaObject] = []
-        var reached = backup.revision
-        let own = deltas.filter { $0.lineage == backup.lineage && $0.last > reached }
+        var reached = start
+        let own = deltas.filter { $0.lineage == lineage && $0.last > reached }
             .sorted { ($0.first, $0.last) < ($1.first, $1.last) }
         let known = Set(own.map(\.hash))
         var position = 0
@@ -157,7 +170,7 @@ extension BackupSeries.Contents {
                 let part = own[position]
                 position += 1
                 // What was before the backup may be gone.
-                let follows = part.first <= backup.revision + 1 || part.follows(known)
+                let follows = part.first <= start + 1 || part.follows(known)
                 if follows, part.last > (best?.last ?? reached) { best = part }
             }
             guard let best else { break }

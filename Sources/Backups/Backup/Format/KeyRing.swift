@@ -21,6 +21,8 @@ package struct KeyRing: Sendable {
     /// No keys: backups are not sealed, and those that are cannot be read.
     package static let none = KeyRing(keys: [])
 
+    package func has(_ keyID: String) -> Bool { keys.contains { $0.name == keyID } }
+
     package var isEmpty: Bool { keys.isEmpty }
 
     /// The id of the first; nil without any.

@@ -53,6 +53,8 @@ package struct Backlog: Hashable, Sendable {
         }
     }
 
+    package var hasBackups: Bool { items.contains { if case .backup = $0 { true } else { false } } }
+
     /// The time of the oldest item; nil if the store is up to date.
     package var since: Timestamp? { items.map(\.time).min() }
 }

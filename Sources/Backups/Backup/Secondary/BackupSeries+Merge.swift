@@ -19,6 +19,8 @@ extension BackupSeries {
         for own in all {
             merged.epochs.merge(own.epochs) { max($0, $1) }
             merged.lineages.formUnion(own.lineages)
+            merged.origins.merge(own.origins) { $0.parent == nil ? $1 : $0 }
+            merged.unsealedDeltas += own.unsealedDeltas
         }
         merged.newest = all.compactMap(\.newest).max()
         merged.found = all.compactMap(\.found).max()
@@ -30,6 +32,7 @@ extension BackupSeries {
                 var own = contents
                 own.report(lost: merged.lost)
                 own.unsealed = merged.unsealed
+                own.origins = merged.origins
                 own.deltas.removeAll { !trusted.contains($0.path) }
                 return own
             }

@@ -46,13 +46,24 @@ package struct FolderStore: ObjectStore {
         try onDisk { () throws(DiskError) in try objects(in: folder, startingWith: start) }
     }
 
-    private func objects(in folder: String, startingWith start: String = "") throws(DiskError)
+    package func list(
+        _ folder: String,
+        startingWith start: String,
+        after: String
+    ) throws(StoreError) -> [StoredObject] {
+        try onDisk { () throws(DiskError) in
+            try objects(in: folder, startingWith: start, after: after)
+        }
+    }
+
+    private func objects(in folder: String, startingWith start: String = "", after: String = "")
+        throws(DiskError)
         -> [StoredObject]
     {
         guard try disk.status(path(folder)) != nil else { return [] }
         var found: [StoredObject] = []
         for entry in try disk.list(path(folder))
-        where entry.hasPrefix(start) && !entry.hasSuffix(FolderStore.partial) {
+        where entry.hasPrefix(start) && entry > after && !entry.hasSuffix(FolderStore.partial) {
             let name = "\(folder)/\(entry)"
             // Somebody may have removed it since.
             guard let status = try disk.status(path(name)) else { continue }

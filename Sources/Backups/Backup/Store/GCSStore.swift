@@ -73,6 +73,21 @@ package final class GCSStore: ObjectStore {
         _ folder: String,
         startingWith start: String
     ) throws(StoreError) -> [StoredObject] {
+        try list(folder, start, from: nil)
+    }
+
+    package func list(
+        _ folder: String,
+        startingWith start: String,
+        after: String
+    ) throws(StoreError) -> [StoredObject] {
+        let name = "\(folder)/\(after)"
+        return try list(folder, start, from: name).filter { $0.name > name }
+    }
+
+    private func list(_ folder: String, _ start: String, from first: String?) throws(StoreError)
+        -> [StoredObject]
+    {
         var found: [StoredObject] = []
         var token: String?
         while true {
@@ -80,6 +95,7 @@ package final class GCSStore: ObjectStore {
                 ("fields", "kind,nextPageToken,items(name,size,timeCreated)"),
                 ("prefix", prefix.key("\(folder)/\(start)")),
             ]
+            if let first { query.append((name: "startOffset", value: prefix.key(first))) }
             if let token { query.append((name: "pageToken", value: token)) }
             let response = try connection.response { () throws(StoreError) in
                 try request(.get, "/storage/v1/b/\(bucket)/o\(queryString(query))")

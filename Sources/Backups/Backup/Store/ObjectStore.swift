@@ -15,6 +15,13 @@ package protocol ObjectStore {
     /// The objects below a folder whose names begin with a prefix there, in order of names.
     func list(_ folder: String, startingWith prefix: String) throws(StoreError) -> [StoredObject]
 
+    /// As `list(_:startingWith:)`, without the names up to `after`. Most stores skip those cheaply.
+    func list(
+        _ folder: String,
+        startingWith prefix: String,
+        after: String
+    ) throws(StoreError) -> [StoredObject]
+
     /// Stores all of a file; nobody sees a part of it under this name.
     ///
     /// - Parameter progress: Told how many bytes the store has by now.
@@ -92,6 +99,11 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         description = remedy.isEmpty ? what : "\(what); \(remedy)"
     }
 
+    /// With the location of the store that it is about, unless it has that already.
+    package func naming(_ place: String) -> StoreError {
+        description.contains(place) ? self : StoreError(kind, "\(place): \(description)")
+    }
+
     package init(_ error: DiskError) {
         let kind: Kind =
             switch error.kind {
@@ -111,6 +123,14 @@ extension ObjectStore {
         startingWith prefix: String
     ) throws(StoreError) -> [StoredObject] {
         try list(folder).filter { $0.name.hasPrefix("\(folder)/\(prefix)") }
+    }
+
+    package func list(
+        _ folder: String,
+        startingWith prefix: String,
+        after: String
+    ) throws(StoreError) -> [StoredObject] {
+        try list(folder, startingWith: prefix).filter { $0.name > "\(folder)/\(after)" }
     }
 
     package func remove(_ names: [String]) throws(StoreError) {

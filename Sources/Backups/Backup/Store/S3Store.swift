@@ -63,12 +63,28 @@ package final class S3Store: ObjectStore {
         try list(startingWith: "\(folder)/\(start)")
     }
 
-    private func list(startingWith prefix: String) throws(StoreError) -> [StoredObject] {
+    package func list(
+        _ folder: String,
+        startingWith start: String,
+        after: String
+    ) throws(StoreError) -> [StoredObject] {
+        let name = "\(folder)/\(after)"
+        // Some services ignore `start-after`.
+        return try list(startingWith: "\(folder)/\(start)", after: name).filter { $0.name > name }
+    }
+
+    private func list(startingWith prefix: String, after: String? = nil) throws(StoreError)
+        -> [StoredObject]
+    {
         var found: [StoredObject] = []
         var token: String?
         while true {
             var query: Fields = [("list-type", "2"), ("prefix", client.prefix.key(prefix))]
-            if let token { query.append((name: "continuation-token", value: token)) }
+            if let token {
+                query.append((name: "continuation-token", value: token))
+            } else if let after {
+                query.append((name: "start-after", value: client.prefix.key(after)))
+            }
             var page = try listing(in: try client.send(.get, nil, query))
             if page.children.contains(where: S3Store.isArchived) {
                 // S3 reports restored copies only on request, and other services may reject it.

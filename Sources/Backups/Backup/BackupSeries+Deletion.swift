@@ -1,0 +1,104 @@
+package import ClusterAPI
+
+/// Deleting backups, which takes a day.
+extension BackupSeries {
+    /// Has a backup go in a day. Until then `restoreDeleted` takes that back.
+    package func delete(_ backup: Backup) throws(StoreError) {
+        _ = try store.create(backup.tombstoneName, [])
+    }
+
+    package func restoreDeleted(_ backup: Backup) throws(StoreError) {
+        try store.remove(backup.tombstoneName)
+    }
+
+    /// Removes what was to go for a day, and what uploads have left that ended long ago. The
+    /// manifest goes first: without one nobody takes the rest for a backup.
+    ///
+    /// - Returns: The names of the backups that are gone.
+    /// - Throws: The first error, after trying the other objects too.
+    package func purge(_ contents: Contents, at now: Timestamp) throws(StoreError) -> [String] {
+        let limit = now.advanced(by: .zero - BackupSeries.grace)
+        var gone: [String] = []
+        var marks = contents.leftoverMarks
+        var failures: [StoreError] = []
+        // Stops at the first error, so that a manifest never outlives its data.
+        func remove(inOrder names: [String]) -> Bool {
+            let isHopeless = failures.count >= BackupSeries.maxPurgeFailures
+            if isHopeless || failures.last?.kind == .unavailable { return false }
+            do throws(StoreError) {
+                for name in names { try store.remove(name) }
+                return true
+            } catch {
+                failures.append(error)
+                return false
+            }
+        }
+        for backup in contents.backups + contents.damaged {
+            guard let since = contents.deleted[backup.name], since < limit else { continue }
+            guard remove(inOrder: [backup.manifestName, backup.objectName]) else { continue }
+            gone.append(backup.name)
+            if contents.damaged.contains(backup) { marks.append(backup.damageName) }
+            marks.append(backup.tombstoneName)
+        }
+        for backup in contents.unreadable {
+            guard let since = contents.deleted[backup.name], since < limit else { continue }
+            let stem = "\(folder)/\(backup.lineage)/\(backup.name)"
+            guard remove(inOrder: objectNames(of: backup.name, backup.lineage)) else { continue }
+            gone.append(backup.name)
+            marks += ["\(stem).damaged", "\(stem).deleted"]
+        }
+        // A bucket's retention policy protects each mark from its own creation, and so for longer
+        // than the backup. One that is refused is tried again in later runs.
+        for mark in marks where failures.last?.kind != .unavailable {
+            do throws(StoreError) {
+                try store.remove(mark)
+            } catch {
+                if error.kind == .unavailable { failures.append(error) }
+            }
+        }
+        for object in contents.unfinished where object.stored < limit {
+            _ = remove(inOrder: [object.name])
+        }
+        // Parts of the log that no backup is before lead nowhere.
+        let left = contents.backups.filter { !gone.contains($0.name) }
+        let oldest = Dictionary(left.map { ($0.lineage, $0.revision) }, uniquingKeysWith: min)
+        let unbacked = Set(contents.originsInUse.map(\.timeline.description))
+        func isSpent(_ part: DeltaObject) -> Bool {
+            part.time < limit && part.last <= oldest[part.lineage] ?? .max
+                && !unbacked.contains(part.lineage)
+        }
+        if contents.problems.isEmpty {
+            let damaged = contents.damagedDeltas.filter(isSpent)
+            let parts = (contents.deltas.filter(isSpent) + damaged).map(name(of:))
+            do throws(StoreError) {
+                try store.remove(parts + damaged.map(damageName(of:)))
+            } catch {
+                failures.append(error)
+            }
+        }
+        // Whoever may not look for them has to have the bucket's own rules see to them.
+        try? store.abandonUploads(folder, before: limit)
+        if let failure = failures.first { throw failure }
+        return gone
+    }
+
+    /// Without the permission to delete, every further attempt would only delay the backup.
+    private static let maxPurgeFailures = 20
+
+    /// Removes at once what is left of a backup that cannot be used.
+    package func discard(_ name: String, of contents: Contents) throws(StoreError) {
+        guard let problem = contents.problems[name], !problem.contains(BackupSeries.tooNew) else {
+            throw StoreError(
+                .denied,
+                "cannot delete \(name): a newer etcd-operator may be able to use it"
+            )
+        }
+        let parts = try store.list(folder).map(\.name).filter { part in
+            part.split(separator: "/").last?.hasPrefix("\(name).") == true
+        }
+        for part in parts { try store.remove(part) }
+    }
+
+    /// How long what is deleted can be had back.
+    package static let grace = Duration.seconds(86_400)
+}

@@ -1,0 +1,68 @@
+package import ClusterAPI
+import FoundationEssentials
+
+/// Each timeline's origin is stored as `timelines/<uid>-<incarnation>`, so that it is known before
+/// the first backup, and a standby can see new timelines without listing everything.
+extension BackupSeries {
+    package var originsFolder: String { "\(folder)/timelines" }
+
+    /// Stores the origins that the listing of this store lacks.
+    package func announce(_ origins: [TimelineOrigin], in contents: Contents) throws(StoreError) {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        for origin in origins where !contents.announced.contains(origin.timeline) {
+            guard let data = try? encoder.encode(origin) else {
+                fatalError("cannot encode the origin of \(origin.timeline)")
+            }
+            _ = try store.create("\(originsFolder)/\(origin.timeline)", Array(data))
+        }
+    }
+
+    /// Takes the origins from the manifests, and reads those of the other timelines.
+    ///
+    /// - Parameters:
+    ///   - objects: All of the series.
+    ///   - isListed: Whether `contents` covers the cluster with this UID. Of another cluster, only
+    ///     a timeline without backups matters, because it may rest on those of this one.
+    func readOrigins(
+        among objects: [StoredObject],
+        into contents: inout Contents,
+        isListed: (String) -> Bool
+    ) throws(StoreError) {
+        for backup in contents.damaged + contents.backups {
+            guard let origin = backup.origin, origin.timeline == backup.timeline else { continue }
+            contents.origins[origin.timeline] = origin
+        }
+        let manifests = objects.filter { $0.name.hasSuffix(".json") }
+        let prefix = originsFolder + "/"
+        for object in objects where object.name.hasPrefix(prefix) {
+            guard let id = TimelineID(object.name.dropFirst(prefix.count)) else { continue }
+            contents.announced.insert(id)
+            let hasManifest = manifests.contains { $0.name.hasPrefix("\(folder)/\(id)/") }
+            guard contents.origins[id] == nil, isListed(id.uid) || !hasManifest else { continue }
+            // An unreadable origin must not bring back the data that its timeline has replaced.
+            let unknown = TimelineOrigin(id, .restore, began: object.stored)
+            contents.origins[id] = try origin(id, at: object.name) ?? (hasManifest ? nil : unknown)
+        }
+    }
+
+    /// Nil if the object is unreadable or damaged.
+    private func origin(_ id: TimelineID, at name: String) throws(StoreError) -> TimelineOrigin? {
+        let bytes: [UInt8]
+        do throws(StoreError) {
+            bytes = try store.read(name, atMost: BackupSeries.manifestLimit)
+        } catch {
+            if error.kind == .unavailable || error.kind == .misconfigured { throw error }
+            return nil
+        }
+        let origin = try? JSONDecoder().decode(TimelineOrigin.self, from: Data(bytes))
+        return origin.flatMap { $0.timeline == id && $0.isPlausible ? $0 : nil }
+    }
+}
+
+extension TimelineOrigin {
+    var isPlausible: Bool {
+        [firstRevision, dataRevision, parent?.revision ?? 0]
+            .allSatisfy((0...DeltaObject.mostRevisions).contains)
+    }
+}

@@ -1,0 +1,99 @@
+package import ClusterAPI
+
+/// How to rebuild the data of a timeline that has no backup yet: its origin again, and then
+/// whatever it has logged.
+package struct Route: Hashable, Sendable {
+    package enum Start: Hashable, Sendable {
+        /// A backup, and the segments that bring it to the revision.
+        case backup(Backup, [DeltaObject], revision: Int64)
+        /// The store lacks the data that this timeline began with.
+        case elsewhere(TimelineOrigin)
+    }
+
+    /// The delta log of a timeline that began with the data so far.
+    package struct Leg: Hashable, Sendable {
+        /// The revision that the timeline began at.
+        package let start: Int64
+        package let segments: [DeltaObject]
+        package let revision: Int64
+    }
+
+    package var start: Start
+    /// Each has at least one change.
+    package var legs: [Leg] = []
+}
+
+extension BackupSeries.Contents {
+    /// Origins come from the store, and could form a cycle.
+    private static let maxRouteLength = 32
+
+    /// The route to a revision of the origin's timeline, or as far as its log goes without a gap.
+    package func route(from origin: TimelineOrigin, upTo limit: Int64 = .max) -> Route {
+        route(from: origin, upTo: limit, depth: 0)
+    }
+
+    /// The route to exactly this revision; nil if the store lacks a part of it.
+    package func route(to point: TimelineOrigin.Parent) -> Route? { route(to: point, depth: 0) }
+
+    /// The last revision that the origin's timeline has logged without a gap, up to a limit.
+    package func logEnd(after origin: TimelineOrigin, upTo limit: Int64 = .max) -> Int64 {
+        leg(after: origin, upTo: limit)?.revision ?? origin.firstRevision
+    }
+
+    private func route(from origin: TimelineOrigin, upTo limit: Int64, depth: Int) -> Route {
+        var route = Route(start: .elsewhere(origin))
+        if origin.isRepeatable, depth < Self.maxRouteLength, let parent = origin.parent,
+            let found = self.route(to: parent, depth: depth + 1), mayStart(origin, with: found)
+        {
+            route = found
+        }
+        if let leg = leg(after: origin, upTo: limit) { route.legs.append(leg) }
+        return route
+    }
+
+    /// An origin is not encrypted, so it must not lead an encrypted cluster to unencrypted data.
+    private func mayStart(_ origin: TimelineOrigin, with route: Route) -> Bool {
+        guard case .backup(let base, _, _) = route.start, base.keyID == nil else { return true }
+        return !backups.contains { $0.uid == origin.timeline.uid && $0.keyID != nil }
+    }
+
+    private func leg(after origin: TimelineOrigin, upTo limit: Int64) -> Route.Leg? {
+        let start = origin.firstRevision
+        let segments = deltas(of: origin.timeline.description, after: start, upTo: limit)
+        return segments.last.map {
+            Route.Leg(start: start, segments: segments, revision: min($0.last, limit))
+        }
+    }
+
+    private func route(to point: TimelineOrigin.Parent, depth: Int) -> Route? {
+        let (revision, origin) = (point.revision, origins[point.timeline])
+        // It may be marked as deleted by now.
+        let named = backups.first { $0.name == point.backup && $0.timeline == point.timeline }
+        if let named, named.revision == revision {
+            return Route(start: .backup(named, [], revision: revision))
+        }
+        if revision >= origin?.firstRevision ?? 0,
+            let (base, segments) = base(for: revision, in: point.timeline.description)
+        {
+            return Route(start: .backup(base, segments, revision: revision))
+        }
+        if let named {
+            let segments = deltas(after: named, upTo: revision)
+            if segments.last?.last ?? 0 >= revision {
+                return Route(start: .backup(named, segments, revision: revision))
+            }
+        }
+        guard let origin, origin.isRepeatable, logEnd(after: origin, upTo: revision) >= revision
+        else { return nil }
+        return route(from: origin, upTo: revision, depth: depth)
+    }
+
+    /// The origins of the timelines that have no backup yet, nor has a later one of their cluster.
+    package var originsInUse: [TimelineOrigin] {
+        let newest = Dictionary(present.map { ($0.uid, $0.incarnation) }, uniquingKeysWith: max)
+        let found = origins.filter { id, origin in
+            origin.isRepeatable && id.incarnation > newest[id.uid] ?? 0
+        }
+        return found.sorted { $0.key < $1.key }.map(\.value)
+    }
+}

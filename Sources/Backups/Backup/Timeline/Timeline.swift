@@ -1,0 +1,93 @@
+package import ClusterAPI
+
+/// What a store holds of one timeline.
+package struct Timeline: Hashable, Sendable {
+    package let id: TimelineID
+    /// Nil if an earlier release began it, or its cluster was adopted.
+    package let origin: TimelineOrigin?
+    /// Those that a restore may choose, the newest last.
+    package let backups: [Backup]
+    package let began: Timestamp
+    /// The last revision that was saved, whether or not it can be reached.
+    package private(set) var revision: Int64
+    /// When that revision was first saved.
+    package private(set) var lastChange: Timestamp
+    /// When anything was last saved. An idle cluster goes on taking backups.
+    package private(set) var lastWrite: Timestamp
+
+    /// - Parameter limit: Later times come from a wrong clock, and are ignored.
+    init(
+        _ id: TimelineID,
+        origin: TimelineOrigin?,
+        backups: [Backup],
+        segments: [DeltaObject],
+        limit: Timestamp?
+    ) {
+        func credible(_ time: Timestamp) -> Timestamp {
+            time <= limit ?? time ? time : Timestamp(seconds: 0)
+        }
+        (self.id, self.origin, self.backups) = (id, origin, backups)
+        began = credible(origin?.began ?? backups.first?.time ?? Timestamp(seconds: 0))
+        (revision, lastChange, lastWrite) = (origin?.firstRevision ?? 0, began, began)
+        let saved = backups.map { ($0.revision, $0.time) } + segments.map { ($0.last, $0.time) }
+        for (last, stated) in saved {
+            let time = credible(stated)
+            lastWrite = max(lastWrite, time)
+            if last > revision || last == revision && time < lastChange {
+                (revision, lastChange) = (last, max(time, began))
+            }
+        }
+    }
+
+    /// It has a backup, or began with data that can be fetched again.
+    package var isRestorable: Bool { !backups.isEmpty || origin?.isRepeatable == true }
+
+    /// The IDs of the restores that its cluster has run.
+    package var restores: Set<String> {
+        Set((origin?.restores ?? []) + backups.flatMap { $0.restores ?? [] })
+    }
+}
+
+extension Timeline: CustomStringConvertible {
+    package var description: String {
+        let cause = origin.map { "\($0.summary), " } ?? ""
+        return "\(id) (\(cause)written from \(Timestamp(seconds: began.seconds)) to "
+            + "\(Timestamp(seconds: lastWrite.seconds)), at revision \(revision))"
+    }
+}
+
+extension Backup {
+    package var timeline: TimelineID { TimelineID(uid: uid, incarnation: incarnation) }
+}
+
+extension BackupSeries.Contents {
+    /// Each cluster's timelines in order, and the cluster that began last at the end.
+    package var timelines: [Timeline] {
+        let backups = Dictionary(grouping: present, by: \.timeline)
+        let segments = Dictionary(grouping: deltas, by: \.lineage)
+        // A user may have removed a timeline's directory, and left its origin.
+        let announced = origins.keys.filter { lineages.contains($0.description) }
+        let all = Set(backups.keys).union(announced).map { id in
+            Timeline(
+                id,
+                origin: origins[id],
+                backups: backups[id] ?? [],
+                segments: segments[id.description] ?? [],
+                limit: limit
+            )
+        }
+        let starts = Dictionary(all.map { ($0.id.uid, $0.began) }, uniquingKeysWith: min)
+        func rank(_ timeline: Timeline) -> (Timestamp, TimelineID) {
+            (starts[timeline.id.uid] ?? timeline.began, timeline.id)
+        }
+        return all.sorted { rank($0) < rank($1) }
+    }
+
+    /// Adds the origins in a cluster's record, which the store may not have received yet.
+    package mutating func add(origins known: [TimelineOrigin]) {
+        for origin in known {
+            origins[origin.timeline] = origin
+            lineages.insert(origin.timeline.description)
+        }
+    }
+}

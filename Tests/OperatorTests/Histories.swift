@@ -1,0 +1,89 @@
+import Backup
+import ClusterAPI
+import Testing
+
+/// Builds the listing of a store that several clusters of one name have written.
+struct Histories {
+    var contents = BackupSeries.Contents()
+
+    static func id(_ text: String) -> TimelineID { TimelineID(text)! }
+
+    /// Begins a timeline, as the record does. Its first revision is 1000 above its data's.
+    @discardableResult
+    mutating func begin(
+        _ name: String,
+        _ cause: TimelineOrigin.Cause,
+        at time: Int64,
+        from parent: (timeline: String, revision: Int64)? = nil
+    ) -> TimelineOrigin {
+        let id = Self.id(name)
+        var origin = TimelineOrigin(id, cause, began: Timestamp(seconds: time))
+        origin.firstRevision = cause == .empty ? 0 : 1000 + (parent?.revision ?? 0)
+        if let parent {
+            let source = Self.id(parent.timeline)
+            origin.parent = .init(
+                cluster: "default/orders",
+                timeline: source,
+                backup: nil,
+                revision: parent.revision
+            )
+            let earlier = contents.origins[source]?.ancestors ?? []
+            origin.ancestors = (earlier + [source]).filter { $0.uid != id.uid }
+            origin.replaces = origin.ancestors
+        }
+        contents.add(origins: [origin])
+        return origin
+    }
+
+    @discardableResult
+    mutating func backup(
+        _ timeline: String,
+        _ revision: Int64,
+        at time: Int64,
+        _ change: (inout Backup) -> Void = { _ in }
+    ) -> Backup {
+        let id = Self.id(timeline)
+        var backup = Backup(
+            name: Backup.name(at: Timestamp(seconds: time), random: UInt32(revision)),
+            of: ClusterName(name: "orders"),
+            uid: id.uid,
+            incarnation: id.incarnation,
+            clusterID: "c1",
+            time: Timestamp(seconds: time),
+            cause: .scheduled,
+            revision: revision,
+            compactRevision: revision,
+            hash: 1,
+            member: "orders-0",
+            etcdVersion: "3.6.0",
+            snapshot: .init(size: 0, sha256: ""),
+            object: .init(size: 0, sha256: ""),
+            resource: nil
+        )
+        backup.authRevision = 1
+        change(&backup)
+        contents.backups = (contents.backups + [backup]).sorted { $0.time < $1.time }
+        return backup
+    }
+
+    mutating func log(_ timeline: String, _ ranges: ClosedRange<Int64>..., at time: Int64) {
+        for range in ranges {
+            let rest = "\(time * 1000)-\(DeltaObject.none)-\(DeltaObject.none).zst"
+            let file = "delta-\(range.lowerBound)-\(range.upperBound)-\(rest)"
+            contents.deltas.append(
+                DeltaObject(name: "default/orders/\(timeline)/\(file)", size: 1)!
+            )
+        }
+    }
+
+    /// Cluster `a` has written up to revision 20, and `b` was promoted from that at time 1000.
+    static var failover: Histories {
+        var store = Histories()
+        store.begin("a-1", .empty, at: 0)
+        store.backup("a-1", 10, at: 100)
+        store.log("a-1", 11...20, at: 900)
+        store.begin("b-1", .promotion, at: 1000, from: ("a-1", 20))
+        store.backup("b-1", 1020, at: 1005)
+        return store
+    }
+}
