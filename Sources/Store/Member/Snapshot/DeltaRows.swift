@@ -26,6 +26,8 @@ struct DeltaRows {
         guard delta.first <= reached + 1 else {
             throw Self.flaw("revision \(reached + 1) is missing before \(delta.first)")
         }
+        // A restore skipped these revisions. A segment of changes always has a moment.
+        if delta.events.isEmpty, delta.moments.isEmpty { reached = min(delta.last, limit) }
         let known = reached
         for event in delta.events where event.kv.modRevision > known {
             let main = event.kv.modRevision
