@@ -69,6 +69,103 @@ extension EndToEndTests {
                 await standby.stop()
             }
         }
+
+        @Test func `a standby reports a gap, and follows the second store when the first is gone`()
+            async throws
+        {
+            let root = try TemporaryDirectory("etcd-operator-standby")
+            defer { root.remove() }
+            let stores =
+                "store: { file: { path: \(root.path)/one } }, "
+                + "secondary: { store: { file: { path: \(root.path)/two } } }"
+            let backup = "backup: { \(stores), continuous: { enabled: true, flushInterval: 1s } }"
+            let source = try await RunningCluster.start(spec: try Self.spec(.ours, backup))
+            try await source.putAndAwaitLog("a")
+            let text = try Self.spec(.ours, "standby: { cluster: quickstart, \(stores) }")
+            let standby = try RunningCluster(spec: text)
+            try await standby.awaitData(of: source)
+
+            // Both stores lose a segment that the standby has not seen, and have a later one.
+            standby.controller.signal(SIGSTOP)
+            try await Task.sleep(for: .seconds(2))
+            let timeline = try #require(try source.field("backup", "timeline") as? String)
+            let folders = ["one", "two"].map { "\(root.path)/\($0)/default/quickstart/\(timeline)" }
+            try await source.putAndAwaitLog("b")
+            try await source.putAndAwaitLog("c")
+            let segments = try FileManager.default.contentsOfDirectory(atPath: folders[0])
+                .filter { $0.hasPrefix("delta-") }.sorted()
+            let lost = try #require(segments.dropLast().last)
+            for folder in folders {
+                try FileManager.default.removeItem(atPath: "\(folder)/\(lost)")
+            }
+            standby.controller.signal(SIGCONT)
+            try await eventually("the gap is reported", within: .seconds(60)) {
+                (try standby.field("standby", "message") as? String)?.contains("has a gap") == true
+            }
+
+            _ = try await source.operatorCommand("backup", "create", "quickstart")
+            try await source.putAndAwaitLog("d")
+            let expected = try await source.pairs()
+            await source.stop()
+            try FileManager.default.removeItem(atPath: root.path + "/one")
+            try Data("not a directory".utf8).write(to: URL(fileURLWithPath: root.path + "/one"))
+            let promoted = text.replacing(
+                "cluster: quickstart",
+                with: "cluster: quickstart, promote: true"
+            )
+            try Data(promoted.utf8).write(to: URL(fileURLWithPath: standby.spec), options: .atomic)
+            try await standby.waitUntilServing()
+            #expect(try await standby.pairs() == expected)
+            await standby.stop()
+        }
+    }
+
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
+    struct RepeatedRestoreTests {
+        @Test(arguments: [false, true])
+        func `a restore is repeated with its log if all data is lost before a backup`(
+            fromFile: Bool
+        ) async throws {
+            try await sideBySide(fromFile ? [Kind.ours] : [.ours, .current]) { kind in
+                let store = try TemporaryDirectory("etcd-operator-origin")
+                defer { store.remove() }
+                let fields = """
+                    backup: { store: { file: { path: \(store.path) } },
+                        continuous: { enabled: true, flushInterval: 1s } }
+                    """
+                let ports = "{ basePort: \(RunningCluster.nextPort()) }"
+                let cluster = try await RunningCluster.start(
+                    spec: try LoadedCluster.spec(kind, 1, ports, fields)
+                )
+                try await cluster.putAndAwaitLog("good")
+                let file = cluster.folder.path + "/good.db"
+                _ = try await cluster.operatorCommand(
+                    "backup",
+                    "export",
+                    "quickstart",
+                    "latest",
+                    file
+                )
+                try await cluster.putAndAwaitLog("mistake")
+                let source = fromFile ? "--from-file=\(file)" : "--revision=2"
+                let restore = try await cluster.operatorCommand("restore", "quickstart", source)
+                try #require(restore.status == 0, "\(restore.errors)")
+
+                // The second loss finds a timeline whose origin is another one without a backup.
+                for incarnation in [2, 3] {
+                    try await cluster.awaitRestore(incarnation: incarnation)
+                    try await cluster.putAndAwaitLog("later-\(incarnation)")
+                    let expected = try await cluster.pairs()
+                    #expect(!expected.contains(Data("/mistake".utf8).base64EncodedString()))
+                    try await cluster.loseDataAndFullBackups(in: store.path)
+                    try await cluster.awaitRestore(incarnation: incarnation + 1)
+                    #expect(try await cluster.pairs() == expected)
+                }
+                let listed = try await cluster.operatorCommand("backup", "list", "quickstart")
+                #expect(listed.errors.contains("restore data-loss-3 from revision"))
+                await cluster.stop()
+            }
+        }
     }
 }
 
@@ -87,6 +184,35 @@ extension RunningCluster {
             let found = json.firstMatch(of: /"log"\s*:\s*\{[^}]*"revision"\s*:\s*(\d+)/)
             return found.flatMap { Int($0.1) } ?? 0 >= revision
         }
+    }
+
+    fileprivate func awaitRestore(incarnation: Int) async throws {
+        try await eventually("incarnation \(incarnation) serves", within: .seconds(90)) {
+            let phase = try field("restore", "phase") as? String
+            // Each restore raises the revision by a billion.
+            let isLogging =
+                try field("backup", "log", "revision") as? Int ?? 0 > (incarnation - 1)
+                * 1_000_000_000
+            return try status()["incarnation"] as? Int == incarnation && phase == "Done"
+                && isLogging
+        }
+    }
+
+    /// As if the loss had come before the timeline's first backup, which a small database gets at
+    /// once.
+    fileprivate func loseDataAndFullBackups(in store: String) async throws {
+        let timeline = try #require(try field("backup", "timeline") as? String)
+        _ = try await operatorCommand("down", "quickstart")
+        let files = FileManager.default
+        let folder = "\(store)/default/quickstart/\(timeline)"
+        for name in try files.contentsOfDirectory(atPath: folder) where name.hasPrefix("full-") {
+            try files.removeItem(atPath: "\(folder)/\(name)")
+        }
+        let members = "\(stateDirectory)/clusters/default/quickstart/members"
+        for name in try files.contentsOfDirectory(atPath: members) where !name.hasPrefix(".") {
+            try files.removeItem(atPath: "\(members)/\(name)/data")
+        }
+        _ = try await operatorCommand("up", "quickstart")
     }
 
     fileprivate func awaitData(of source: RunningCluster) async throws {

@@ -428,6 +428,20 @@ import Testing
         #expect(try await desk.fetch() == "backup full-2")
     }
 
+    @Test func `an undo finds its safety backup after that has moved to the store`() async throws {
+        let begun = Timestamp(seconds: 1_800_000_090)
+        let desk = try Desk { record in
+            record.activity = .serving
+            record.restores = [RestoreRecord(id: "back", begun: begun, source: "", revision: 7)]
+        }
+        try desk.store("full-3", at: 90, cause: .safety)
+        let source = try await desk.fetch { wanted in
+            (wanted.id, wanted.backup) = ("forth", nil)
+            wanted.file = "/state/clusters/default/orders/backup/safety/back.db"
+        }
+        #expect(source == "backup full-3")
+    }
+
     @Test func `rule 1: a restore of an earlier life is not carried out again`() async throws {
         let desk = try Desk()
         try desk.store("full-1")
@@ -454,7 +468,8 @@ import Testing
             $0.file = "/other.db"
         }
         #expect(source == "/other.db")
-        let past = FormerLives(uids: ["u0"], restores: ["back"], revision: 7)
+        var past = Inheritance(uids: ["u0"], restores: ["back"], revision: 7)
+        past.replaces = [TimelineID(uid: "u0", incarnation: 1)]
         #expect(try desk.prepared().past == past)
     }
 

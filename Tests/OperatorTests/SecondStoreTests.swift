@@ -4,6 +4,7 @@ import ClusterAPI
 import Controller
 import DiskIO
 import Dispatch
+import Foundation
 import Glibc
 import Machine
 import Planning
@@ -20,16 +21,33 @@ import Testing
         let all = try stores.objects(in: 0)
         let before = try stores.check(catchesUp: false)
         #expect(before.stores?.map(\.count) == [2, 0])
+        #expect(before.stores?.map(\.isFilling) == [nil, true])
         #expect(before.stores?[1].behindSince ?? wallNow() <= first.time)
 
         let after = try stores.check()
         #expect(try stores.objects(in: 1) == all)
-        #expect(after.stores?[1].last?.name == "full-20")
+        #expect(after.stores?[1].last?.name == "full-20" && after.stores?[1].isFilling == nil)
         #expect(after.stores?.allSatisfy { $0.behindSince == nil && $0.failure == nil } == true)
 
         try FileDisk().removeAll(stores.paths[0])
         #expect(try stores.check().problems.isEmpty)
         #expect(try stores.objects(in: 0) == all)
+    }
+
+    @Test func `a link to the first store is refused, and a copy of it is not`() throws {
+        let stores = try TwoStores()
+        try stores.addBackup(at: 10, to: [0])
+        try stores.check()
+        let files = FileManager.default
+        try files.removeItem(atPath: stores.paths[1])
+        try files.createSymbolicLink(atPath: stores.paths[1], withDestinationPath: stores.paths[0])
+        let linked = try stores.check()
+        #expect(linked.stores?[0].failure == nil)
+        #expect(linked.stores?[1].failure?.contains("the same store as spec.backup.store") == true)
+
+        try files.removeItem(atPath: stores.paths[1])
+        try files.copyItem(atPath: stores.paths[0], toPath: stores.paths[1])
+        #expect(try stores.check().stores?.allSatisfy { $0.failure == nil } == true)
     }
 
     @Test func `a store copies neither deleted backups nor those its retention drops`() throws {

@@ -4,70 +4,113 @@ import ClusterAPI
 import Planning
 import Testing
 
-/// When a standby continues with the delta log, and when it starts over.
+/// When a standby continues with the delta log, when it starts over, and when it cannot follow.
 @Suite struct StandbyCourseTests {
-    private func backup(_ revision: Int64, at time: Int64, uid: String = "u1", incarnation: Int = 1)
-        -> Backup
-    {
-        var backup = Backup(
-            name: "full-\(time)",
-            of: ClusterName(name: "orders"),
-            uid: uid,
-            incarnation: incarnation,
-            clusterID: "c1",
-            time: Timestamp(seconds: time),
-            cause: .scheduled,
-            revision: revision,
-            compactRevision: -1,
-            hash: 1,
-            member: "orders-0",
-            etcdVersion: "3.6.0",
-            snapshot: .init(size: 0, sha256: ""),
-            object: .init(size: 0, sha256: ""),
-            resource: nil
-        )
-        backup.authRevision = 1
-        return backup
-    }
-
-    /// For a standby that has loaded a backup of revision 10.
-    private func course(_ newer: [Backup], log: [ClosedRange<Int64>]) throws -> StandbyCourse {
-        let base = backup(10, at: 100)
-        var contents = BackupSeries.Contents()
-        contents.backups = [base] + newer
-        contents.deltas = try log.map { range in
-            let hashes = "\(DeltaObject.none)-\(DeltaObject.none)"
-            let file = "delta-\(range.lowerBound)-\(range.upperBound)-1-\(hashes).zst"
-            return try #require(DeltaObject(name: "default/orders/u1-1/\(file)", size: 1))
-        }
-        return try #require(StandbyCourse(from: StandbyPoint(base), in: contents))
+    /// For a standby that has loaded a backup of revision 10 of timeline `a-1`.
+    private func course(
+        at time: Int64 = 5000,
+        named: String? = nil,
+        isFinal: Bool = false,
+        _ change: (inout Histories) -> Void
+    ) throws -> StandbyCourse {
+        var store = Histories()
+        let base = store.backup("a-1", 10, at: 100)
+        change(&store)
+        let now = Timestamp(seconds: time)
+        var order = StandbyOrder(staged: StandbyPoint(base), stagedAt: now, asked: now)
+        order.isFinal = isFinal
+        return try #require(StandbyCourse(order, named: named, in: store.contents))
     }
 
     @Test func `a full backup that the log covers is not loaded`() throws {
-        let found = try course([backup(15, at: 200)], log: [8...12, 13...20])
+        let found = try course { store in
+            store.backup("a-1", 15, at: 200) { ($0.restores, $0.users) = (["old"], ["shop"]) }
+            store.log("a-1", 8...12, 13...20, at: 210)
+        }
         #expect(found.base == nil && found.warning == nil)
         #expect(found.segments.map(\.last) == [12, 20])
+        #expect(found.inheritance?.restores == ["old"] && found.inheritance?.users == ["shop"])
     }
 
     @Test func `a gap is reported until a full backup closes it`() throws {
-        let open = try course([], log: [11...12, 16...20])
+        let open = try course { $0.log("a-1", 11...12, 16...20, at: 210) }
         #expect(open.segments.map(\.last) == [12] && open.warning != nil)
-        #expect(try course([backup(15, at: 200)], log: [11...12, 16...20]).base?.revision == 15)
+        let closed = try course { store in
+            store.log("a-1", 11...12, 16...20, at: 210)
+            store.backup("a-1", 15, at: 200)
+        }
+        #expect(closed.base?.revision == 15)
     }
 
     @Test func `changed users and a restore start over`() throws {
-        var users = backup(15, at: 200)
-        users.authRevision = 2
-        #expect(try course([users], log: [11...20]).base == users)
+        let users = try course { store in
+            store.log("a-1", 11...20, at: 210)
+            store.backup("a-1", 15, at: 200) { $0.authRevision = 2 }
+        }
+        #expect(users.base?.revision == 15)
         // The source's clock was set back.
-        let restored = backup(1_000_000_020, at: 50, incarnation: 2)
-        #expect(try course([restored], log: [11...20]).base == restored)
+        #expect(try course { $0.backup("a-2", 1020, at: 50) }.base?.incarnation == 2)
     }
 
-    @Test func `a source that is created again is followed only if it was restored`() throws {
-        let empty = try course([backup(1, at: 200, uid: "u2")], log: [])
-        #expect(empty.base == nil && empty.warning != nil)
-        let restored = backup(1_000_000_020, at: 200, uid: "u2")
-        #expect(try course([restored], log: []).base == restored)
+    @Test func `a source that was created again empty is never followed unasked`() throws {
+        for hasOrigin in [true, false] {
+            func recreate(_ store: inout Histories) {
+                if hasOrigin { store.begin("x-1", .empty, at: 190) }
+                store.backup("x-1", 500, at: 200)
+            }
+            let found = try course(recreate)
+            #expect(found.base == nil && found.warning?.contains("x-1") == true)
+            #expect(try course(named: "x-1", recreate).base?.uid == "x")
+        }
+    }
+
+    @Test func `a source that an earlier release restored is followed`() throws {
+        let found = try course { $0.backup("b-2", 1020, at: 200) { $0.restores = ["new-site"] } }
+        #expect(found.base?.uid == "b" && found.warning == nil)
+    }
+
+    @Test func `a promoted cluster is followed unless its source is still written`() throws {
+        func promote(_ store: inout Histories) {
+            store.begin("b-1", .promotion, at: 1000, from: ("a-1", 10))
+            store.backup("b-1", 1010, at: 1001)
+        }
+        let early = try course(at: 1010, promote)
+        #expect(early.base == nil && early.isPartial && early.warning == nil)
+        #expect(try course(at: 1010, isFinal: true, promote).base?.uid == "b")
+        #expect(try course(at: 1030, promote).base?.uid == "b")
+
+        func drill(_ store: inout Histories) {
+            promote(&store)
+            store.log("a-1", 11...12, at: 1020)
+        }
+        let contested = try course(at: 1030, drill)
+        #expect(contested.base == nil && contested.segments.map(\.last) == [12])
+        #expect(contested.warning?.contains("spec.standby.timeline") == true)
+        #expect(try course(at: 1030, named: "a-1", drill).warning == nil)
+    }
+
+    @Test func `a promotion does not wait for the first backup of a restored source`() throws {
+        func restore(_ store: inout Histories) {
+            store.log("a-1", 11...20, at: 900)
+            store.begin("a-2", .restore, at: 1000, from: ("a-1", 12))
+        }
+        #expect(try course(at: 1010, restore).isPartial)
+        #expect(try course(at: 1010, isFinal: true, restore).origin?.timeline.incarnation == 2)
+        let fromFile = try course(at: 1010, isFinal: true) { $0.begin("a-2", .restore, at: 1000) }
+        #expect(fromFile.origin == nil && fromFile.warning?.contains("no backup yet") == true)
+    }
+
+    @Test func `newer data that cannot be used is reported`() throws {
+        let plain = try course { store in
+            store.log("a-1", 11...12, at: 200)
+            (store.contents.unsealedDeltas, store.contents.deltas) = (store.contents.deltas, [])
+        }
+        #expect(plain.warning?.contains("not encrypted") == true)
+        let damaged = try course { store in
+            let backup = store.backup("a-1", 30, at: 200)
+            store.contents.damaged = [store.contents.backups.removeLast()]
+            store.contents.problems[backup.name] = "its data is damaged"
+        }
+        #expect(damaged.warning?.contains("is unusable") == true)
     }
 }

@@ -68,7 +68,7 @@ final class TwoStores {
     }
 
     func objects(in store: Int) throws -> [String] {
-        try copies[store].store.list("default/orders").map(\.name).sorted()
+        try copies[store].store.list("default/orders/u0-1").map(\.name).sorted()
     }
 
     /// Moves a store's parent directory, as if its volume were unmounted.

@@ -125,141 +125,6 @@ package struct BackupDirectory: Sendable {
     func tell(_ progress: String) { place.tell(progress) }
 }
 
-/// What the last look at the store has found, and how the last try went.
-struct BackupMemory: Hashable, Codable {
-    var store = ""
-    var fence: Fence?
-    /// Without their declarations; oldest first.
-    var backups: [Backup] = []
-    /// Those that an `EtcdBackup` asked for, by its name. A backup that is let go stays taken.
-    var requested: [String: BackupObservation.Summary]?
-    /// Those that the store has lost, until somebody deletes them by their names.
-    var lost: [Backup]?
-    var problems: [String: String] = [:]
-    var tried: Timestamp?
-    var looked: Timestamp?
-    var failures = 0
-    var failure: String?
-    /// As `BackupObservation.lacksSpace`.
-    var lacksSpace: Bool?
-    /// What the delta log needed when the last backup was begun (`LogObservation.need`).
-    var answered: UInt32?
-    /// Of what that log has before this revision some is lost, and nothing leads from there to now.
-    var firstLost: Int64?
-    /// The error of the last attempt to prune.
-    var pruneFailure: String?
-    /// Describes the archived backups. Archiving is deliberate, so they are not `problems`.
-    var archiveWarning: String?
-    /// A gap in the delta log that a full backup closed within a day before the last check.
-    var closedGap: String?
-    /// `Contents.unreadableDeltas`; nil if there are none.
-    var unreadableSegments: [String: String]?
-    /// With a secondary store, both stores, the primary first. The other fields then describe the
-    /// two together.
-    var stores: [StoreMemory]?
-
-    private static let most = 4000
-    /// The name that a problem of the log has.
-    private static let log = "log"
-
-    /// - Parameter last: The store should have this; nil where nobody can tell.
-    mutating func take(_ contents: BackupSeries.Contents, _ last: StoredChange?) {
-        looked = host.clocks.wallNow()
-        backups = contents.kept.suffix(BackupMemory.most).map(\.brief)
-        // No state file may be larger than so many make it.
-        let room = BackupMemory.most - backups.count
-        if contents.outage == nil {
-            lost = contents.lost.suffix(room).map(\.brief)
-            problems = contents.problems
-        } else {
-            // One of two stores can neither prove a loss nor end it.
-            let names = Set(backups.map(\.name))
-            lost = lost?.filter { !names.contains($0.name) }.suffix(room)
-            let missing = Set((lost ?? []).map(\.name))
-            problems = problems.filter { missing.contains($0.key) }
-            problems.merge(contents.problems) { $1 }
-        }
-        unreadableSegments = contents.unreadableDeltas.isEmpty ? nil : contents.unreadableDeltas
-        // A store that returns may fill a gap in the other.
-        if stores != nil { firstLost = nil }
-        let archived = contents.unreadable.filter(\.isArchived).map(\.name)
-        for name in archived { problems[name] = nil }
-        archiveWarning = archived.max().map { newest in
-            let others = archived.count > 1 ? " and \(archived.count - 1) older" : ""
-            return "archived backups cannot be restored or pruned: \(newest)\(others)"
-        }
-        findGaps(in: contents, uploaded: last)
-        let known = contents.backups.compactMap { backup in
-            backup.request.map { ($0, BackupObservation.Summary(backup)) }
-        }
-        requested = Dictionary(known) { first, _ in first }.merging(requested ?? [:]) { $1 }
-    }
-}
-
-extension BackupMemory {
-    /// Looks for what the store has lost of the log.
-    private mutating func findGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) {
-        closedGap = nil
-        let newest = contents.kept.max { $0.incarnation < $1.incarnation }
-        guard let lineage = newest?.lineage else { return }
-        let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
-        if let gap = gaps.last {
-            firstLost = max(firstLost ?? 0, gap.revisions.lowerBound)
-            guard let backup = gap.closedBy else {
-                let cause = contents.unreadableDeltas.min { $0.key < $1.key }.map {
-                    "; \($0.value)"
-                }
-                problems[BackupMemory.log] = gap.description + (cause ?? "")
-                return
-            }
-            if host.clocks.wallNow().since(backup.time) < .seconds(86_400) {
-                closedGap = gap.description
-            }
-        }
-        let parts = contents.deltas.filter { $0.lineage == lineage }
-        if let first = parts.sorted(by: { $0.last < $1.last }).firstAfterHole {
-            firstLost = max(firstLost ?? 0, first - 1)
-        }
-    }
-
-    /// What the store has lost of the log, until there is a backup that was taken since.
-    var loss: String? { problems[BackupMemory.log] }
-
-    /// Records a backup that was just stored, in case the store cannot be listed afterwards.
-    mutating func add(_ backup: Backup) {
-        backups.removeAll { $0.name == backup.name }
-        backups.append(backup.brief)
-        guard let request = backup.request else { return }
-        var all = requested ?? [:]
-        all[request] = all[request] ?? BackupObservation.Summary(backup)
-        requested = all
-    }
-
-    var pruneWarning: String? {
-        pruneFailure.map { "cannot prune old backups, so the backup store keeps growing: \($0)" }
-    }
-
-    var warnings: [String] { [pruneWarning, archiveWarning].compactMap(\.self) }
-
-    /// What the store should have.
-    var known: [Backup] { backups + (lost ?? []) }
-
-    /// Begins anew with what the store has.
-    mutating func forgetLost() {
-        for backup in lost ?? [] { problems[backup.name] = nil }
-        lost = nil
-    }
-}
-
-extension Backup {
-    /// Without its declaration.
-    fileprivate var brief: Backup {
-        var brief = self
-        brief.resource = nil
-        return brief
-    }
-}
-
 extension BackupObservation.Summary {
     init(_ backup: Backup) {
         self.init(
@@ -341,7 +206,8 @@ extension ClusterDirectory {
     ) -> Timestamp? {
         guard let seen = LogDirectory(of: backups).observation(), let known = try? record(),
             lineage == "\(known.uid)-\(seen.incarnation)",
-            let end = contents.end(of: lineage), end >= seen.revision
+            let end = contents.end(of: lineage) ?? known.origin.map({ contents.logEnd(after: $0) }),
+            end >= seen.revision
         else { return nil }
         return seen.time
     }
@@ -408,6 +274,11 @@ extension ClusterDirectory {
         seen.failures = memory.failures
         seen.failure = memory.failure
         seen.lacksSpace = memory.lacksSpace
+        seen.unusable = memory.unusable
+        if let key = last?.keyID, spec.keyFile == nil || memory.missingKey == key {
+            seen.missingKey = key
+        }
+        seen.claimed = memory.fence?.lineage
         seen.problems = memory.problems.sorted { $0.key < $1.key }.map { name, problem in
             let command = "etcd-operator backup delete \(self.name.argument) \(name)"
             let remedy = name.hasPrefix("full-") ? "; to accept the loss, run `\(command)`" : ""

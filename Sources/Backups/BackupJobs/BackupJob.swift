@@ -24,7 +24,7 @@ package struct BackupJob: Sendable {
         package init() {}
     }
 
-    private let cluster: ClusterDirectory
+    let cluster: ClusterDirectory
     let directory: BackupDirectory
     let reader: any SnapshotTools
     private let throttle = Throttle()
@@ -75,123 +75,6 @@ package struct BackupJob: Sendable {
         }
     }
 
-    /// Checks that the store still has what it had, and records any loss for the status.
-    ///
-    /// - Parameter catchesUp: Also copy to each of two stores what it lacks, which takes minutes.
-    package func look(catchesUp: Bool = false) throws(OperatorError) {
-        guard let record = try cluster.record() else { return }
-        let before = directory.memory()
-        var memory = before.forStores(of: record.accepted.spec.backup)
-        var catchUp: CatchUp?
-        do throws(OperatorError) {
-            let series = try BackupSeries(of: record.cluster, record.accepted.spec.backup)
-            let contents = try list(series, record, &memory, readsSegments: true)
-            if catchesUp, series.secondary != nil {
-                catchUp = CatchUp(
-                    record: record,
-                    directory: directory,
-                    series: series,
-                    contents: contents
-                )
-            }
-            // Keep the error of a failed backup: its cause may persist.
-            if memory.failures == 0 { memory.failure = nil }
-        } catch {
-            memory.tried = host.clocks.wallNow()
-            if memory.failures == 0 { memory.failure = error.description }
-        }
-        // Lock only after listing, so that a slow store does not block a backup.
-        guard try cluster.record()?.uid == record.uid else { return }
-        let lock: any DiskLock
-        do throws(OperatorError) {
-            lock = try directory.lock()
-        } catch {
-            guard error.code == .locked else { throw error }
-            return
-        }
-        defer { lock.release() }
-        // Remove the leftovers of a job that was killed while copying.
-        try cleanUnlessPacked()
-        // A backup that ran meanwhile has recorded a newer listing.
-        guard directory.memory() == before else { return }
-        if let catchUp {
-            tell("comparing the backup stores")
-            catchUp.run(&memory)
-        }
-        try directory.save(memory)
-    }
-
-    /// Lists the stores and records the result in `memory`.
-    ///
-    /// - Parameter isEmptied: The user has confirmed that the store lost its contents.
-    private func list(
-        _ series: BackupSeries,
-        _ record: ClusterRecord,
-        _ memory: inout BackupMemory,
-        readsSegments: Bool = false,
-        isEmptied: Bool = false
-    ) throws(OperatorError) -> BackupSeries.Contents {
-        let log = LogDirectory(of: directory).stored(of: record, memory)
-        let check = SegmentCheck(known: memory.unreadableSegments, reads: readsSegments)
-        return try storing { () throws(StoreError) in
-            do throws(StoreError) {
-                let contents = try series.contents(
-                    known: memory.known,
-                    of: record.uid,
-                    checking: check
-                )
-                // One of two stores that was emptied is refilled instead.
-                if !isEmptied, series.secondary == nil {
-                    let place = cluster.writerPlace.description
-                    try memory.fence?.check(in: contents, series, place: place)
-                }
-                memory.take(contents, log)
-                memory.survey(contents, of: record)
-                return contents
-            } catch {
-                for index in (memory.stores ?? []).indices {
-                    memory.stores?[index].seen.failure = error.description
-                }
-                throw error
-            }
-        }
-    }
-
-    /// Keeps this operator's epoch, or takes the next (safety rule 29).
-    private func passFence(
-        _ order: Order,
-        of record: ClusterRecord,
-        _ series: BackupSeries,
-        _ contents: BackupSeries.Contents,
-        _ targets: inout WriteSet,
-        _ memory: inout BackupMemory
-    ) throws(OperatorError) -> Fence {
-        let (known, lineage, place) = (
-            memory.fence, record.lineage, cluster.writerPlace.description
-        )
-        return try storing { () throws(StoreError) in
-            guard series.secondary != nil else {
-                return try Fence.pass(
-                    known,
-                    lineage: lineage,
-                    place: place,
-                    contents,
-                    series,
-                    seizes: order.seizes
-                )
-            }
-            let fence = Fence.shared(
-                known,
-                lineage: lineage,
-                place: place,
-                contents,
-                seizes: order.seizes
-            )
-            try memory.claim(fence, in: &targets, series, contents)
-            return fence
-        }
-    }
-
     private func take(
         _ order: Order,
         of record: ClusterRecord,
@@ -199,9 +82,8 @@ package struct BackupJob: Sendable {
     ) async throws(OperatorError) -> Backup {
         let spec = record.accepted.spec.backup
         let ring = try spec.keyRing()
-        let series = try BackupSeries(of: record.cluster, spec)
-        tell("listing backups in \(series.place)")
-        let contents = try list(series, record, &memory, isEmptied: order.seizes)
+        tell("listing backups in \(spec.stores.compactMap(\.place).joined(separator: " and "))")
+        let (series, contents) = try list(record, &memory, isEmptied: order.seizes)
         // The request was already fulfilled, but the local record of that was lost.
         if let request = order.request,
             let taken = contents.backups.first(where: { $0.request == request })
@@ -214,6 +96,7 @@ package struct BackupJob: Sendable {
         memory.fence = fence
         // The store was emptied, or another operator pruned the missing backups.
         if order.seizes { memory.forgetLost() }
+        try announce(record, contents, in: &targets)
         try directory.save(memory)
 
         for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
@@ -222,7 +105,7 @@ package struct BackupJob: Sendable {
                 // The store may need this space for the new backup.
                 try store.series.purgeDeleted(of: record, &store.contents)
             } catch {
-                memory.pruneFailure = error.description
+                memory.pruneFailure = error.naming(store.series.store.place).description
             }
         }
         let unsaved = try await storeSafety(record, fence, ring, &targets)
@@ -254,55 +137,10 @@ package struct BackupJob: Sendable {
         memory.answered = need ?? memory.answered
         try clean()
         memory.add(backup)
+        memory.unusable = nil
         prune(series, targets, record, &memory)
         memory.problems.merge(unsaved) { _, new in new }
         return backup
-    }
-
-    /// Applies each store's retention. The backup is already stored, so a failure only warns.
-    private func prune(
-        _ series: BackupSeries,
-        _ targets: WriteSet,
-        _ record: ClusterRecord,
-        _ memory: inout BackupMemory
-    ) {
-        tell("pruning old backups")
-        let end = LogDirectory(of: directory).stored(of: record, memory)
-        let check = SegmentCheck(known: memory.unreadableSegments, reads: false)
-        var contents: BackupSeries.Contents
-        do throws(StoreError) {
-            contents = try series.contents(known: memory.known, of: record.uid, checking: check)
-        } catch {
-            memory.pruneFailure = error.description
-            return
-        }
-        memory.pruneFailure = nil
-        var listings = contents.listings
-        for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
-        {
-            // After a change of stores, the old one has history that the new one still has to copy.
-            // A younger backlog is only a segment that arrived between the two listings.
-            let other = 1 - store.index
-            if targets.indices.contains(other),
-                let since = contents.backlog(of: other, record)?.since,
-                host.clocks.wallNow().since(since) > .seconds(600)
-            {
-                continue
-            }
-            do throws(StoreError) {
-                try store.series.prune(record, store: store.index, &store.contents)
-            } catch {
-                memory.pruneFailure = error.description
-            }
-            if listings.isEmpty {
-                contents = store.contents
-            } else {
-                listings[store.index] = .success(store.contents)
-            }
-        }
-        if !listings.isEmpty { contents = series.merge(listings, lost: contents.lost) }
-        memory.take(contents, end)
-        memory.survey(contents, of: record)
     }
 
     /// Returns the spooled backup whose upload failed, if it is still usable. Manual backups are
@@ -362,6 +200,8 @@ package struct BackupJob: Sendable {
             let what = "cannot get the auth revision from \(source.member)"
             throw OperatorError(.member, what)
         }
+        // Without the list, a standby's users only get their certificates later.
+        let users = try? await members.managedUsers(at: source.url)
         let copied = try await source.copy(to: snapshot, members) { done, total in
             tell("copying from \(source.member)", done, of: total)
             await throttle.pause()
@@ -414,6 +254,8 @@ package struct BackupJob: Sendable {
             resource: record.accepted.toKeep.tree
         )
         if order.isAutomatic { backup.isAutomatic = true }
+        backup.origin = record.origin
+        backup.users = users.flatMap { $0.isEmpty ? nil : $0.sorted() }
         backup.authRevision = authRevision == 0 ? nil : authRevision
         // By now the delta job has detected any divergence.
         let log = LogDirectory(of: directory).observation()
@@ -435,7 +277,7 @@ package struct BackupJob: Sendable {
     }
 
     /// Clears the spool unless it holds a resumable backup: members may need the space.
-    private func cleanUnlessPacked() throws(OperatorError) {
+    func cleanUnlessPacked() throws(OperatorError) {
         let isPacked = try onDisk { () throws(DiskError) in
             try directory.disk.status(directory.spool + "/backup.json") != nil
         }

@@ -10,10 +10,23 @@ extension BackupSeries {
     /// Marks the backups that retention no longer needs as deleted, and removes those that were
     /// marked a day ago. `contents` reflects the progress even if this throws.
     ///
-    /// - Parameter store: Selects the retention: 0 for the primary store, 1 for the secondary.
-    func prune(_ record: ClusterRecord, store: Int, _ contents: inout Contents) throws(StoreError) {
+    /// - Parameters:
+    ///   - store: Selects the retention: 0 for the primary store, 1 for the secondary.
+    ///   - needed: Backups that stay regardless, and why, by their names.
+    func prune(
+        _ record: ClusterRecord,
+        store: Int,
+        keeping needed: [String: String],
+        _ contents: inout Contents
+    ) throws(StoreError) {
         let now = contents.now
-        var verdicts = contents.verdicts(on: contents.kept, for: record, store: store, at: now)
+        var verdicts = contents.verdicts(
+            on: contents.kept,
+            for: record,
+            store: store,
+            keeping: needed,
+            at: now
+        )
         var probed: Set<String> = []
         // A backup that cannot be read must not count towards retention and displace one that can.
         while verdicts.contains(where: { !$0.isKept }) {
@@ -24,7 +37,13 @@ extension BackupSeries {
                 probed.insert(backup.name)
                 if let unreadable = try probe(backup) { contents.add(unreadable) }
             }
-            verdicts = contents.verdicts(on: contents.kept, for: record, store: store, at: now)
+            verdicts = contents.verdicts(
+                on: contents.kept,
+                for: record,
+                store: store,
+                keeping: needed,
+                at: now
+            )
         }
         for verdict in verdicts where !verdict.isKept {
             try delete(verdict.backup)
@@ -68,7 +87,12 @@ extension BackupSeries {
             let since = contents.deleted[name], let begun = record.restores?.last?.begun,
             since < begun, let backup = contents.backups.first(where: { $0.name == name })
         else { return }
-        try restoreDeleted(backup)
+        do throws(StoreError) {
+            try restoreDeleted(backup)
+        } catch {
+            // A bucket's retention policy protects the mark. The backup is spared all the same.
+            if error.kind == .unavailable { throw error }
+        }
         contents.deleted[name] = nil
     }
 }
@@ -77,7 +101,13 @@ extension BackupSeries.Contents {
     /// Capped at the newest timestamp: a fast clock would expire all backups (safety rule 30).
     var now: Timestamp { min(host.clocks.wallNow(), newest ?? host.clocks.wallNow()) }
 
-    func verdicts(on backups: [Backup], for record: ClusterRecord, store: Int, at now: Timestamp)
+    func verdicts(
+        on backups: [Backup],
+        for record: ClusterRecord,
+        store: Int,
+        keeping needed: [String: String] = [:],
+        at now: Timestamp
+    )
         -> [Retention.Verdict]
     {
         let spec = record.accepted.spec.backup
@@ -88,6 +118,7 @@ extension BackupSeries.Contents {
             at: now,
             upTo: limit,
             restored: record.backupToGoBackTo(at: now),
+            needed: needed,
             restoreTime: restore?.served ?? restore?.begun,
             isContinuous: spec.continuous.isEnabled
         )

@@ -13,6 +13,7 @@ extension BackupSeries {
         guard let name = wanted.backup else { return }
         // A time or revision is reached exactly or not at all, whichever backup it starts from.
         if name == "latest", wanted.time != nil || wanted.revision != nil { return }
+        let uid = wanted.timeline.flatMap { TimelineID($0)?.uid } ?? uid
         try checkReadable(name, in: contents, of: uid)
     }
 

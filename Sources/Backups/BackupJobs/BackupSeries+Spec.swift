@@ -16,7 +16,7 @@ extension ClusterSpec.Backup {
         guard let keyFile else { return .none }
         try checkSecret(keyFile)
         return try storing { () throws(StoreError) in
-            try KeyRing(readingFrom: keyFile, on: FileDisk())
+            try KeyRing(readingFrom: keyFile, on: host.disk)
         }
     }
 }
@@ -37,7 +37,9 @@ extension BackupSeries {
         timeout: Duration?
     ) throws(OperatorError) {
         if spec.store.isThere, spec.secondary.store.isThere {
-            let stores = spec.stores.map { $0.timed(for: cluster, timeout: timeout) }
+            let stores = zip(spec.stores, [ClusterSpec.StoreSlot.primary, .secondary]).map {
+                $0.timed(for: cluster, in: $1, timeout: timeout)
+            }
             self.init(of: cluster, in: stores[0], secondary: stores[1])
         } else {
             self.init(of: cluster, in: try spec.store.open(for: cluster))
@@ -76,6 +78,10 @@ extension BackupSeries {
     ) throws(OperatorError) -> Backup {
         let damaged = contents.damaged.first { $0.name == name }
         if let found = contents.backup(name, of: uid) ?? damaged { return found }
+        if name == "latest" {
+            let timeline = try timeline(for: .init(), in: contents, of: uid).chosen
+            if let origin = timeline?.origin { throw noBackup(after: origin) }
+        }
         if let problem = contents.problems[name] {
             throw OperatorError(.damaged, "\(name) cannot be used: \(problem)")
         }

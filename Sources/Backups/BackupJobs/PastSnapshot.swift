@@ -3,11 +3,13 @@ package import ClusterAPI
 package import Controller
 import DiskIO
 package import Machine
+import Planning
 import StateFiles
 
 /// A cluster's keyspace at a past point in time, for inspection.
 package struct PastSnapshot {
-    /// `latest`, a backup's name, a revision, a time, or `NAME+N`: N revisions after a backup.
+    /// `latest`, the name of a backup or timeline, a revision, a time, or `NAME+N`: N revisions
+    /// after a backup.
     package struct Moment: Hashable, Sendable {
         package var wanted = ClusterSpec.Restore()
         /// The number of revisions after the named backup; nil for the backup itself.
@@ -27,6 +29,9 @@ package struct PastSnapshot {
         /// - Parameter text: `latest`, a name, or `NAME+N`.
         package init(backup text: String) {
             wanted.backup = text
+            if let uid = TimelineID(text)?.uid, uid.count >= 8, uid.allSatisfy(\.isHexDigit) {
+                (wanted.backup, wanted.timeline) = ("latest", text)
+            }
             let parts = text.split(separator: "+").map(String.init)
             guard parts.count == 2, let distance = Int64(parts[1]), distance >= 0 else { return }
             (wanted.backup, self.distance) = (parts[0], distance)
@@ -49,40 +54,162 @@ package struct PastSnapshot {
 
         var isLatest: Bool {
             wanted.backup == "latest" && wanted.time == nil && wanted.revision == nil
+                && wanted.timeline == nil
         }
     }
 
     package let backup: Backup
     /// The target in the delta log; nil if the backup alone is enough.
-    package let target: LogTarget?
-    private let contents: BackupSeries.Contents
-    private let series: BackupSeries
-    private let spec: ClusterSpec.Backup
+    package private(set) var target: LogTarget?
+    /// For a timeline without a backup: the logs that continue the data that it began with.
+    package private(set) var legs: [Route.Leg] = []
+    /// The timeline and revision that the data is of.
+    package private(set) var point: TimelineOrigin.Parent
+    /// The request, with `NAME+N` resolved.
+    package private(set) var wanted = ClusterSpec.Restore()
+    /// What another timeline has that this one lacks.
+    package private(set) var caveat: String?
+    package let contents: BackupSeries.Contents
+    package let series: BackupSeries
+    package let spec: ClusterSpec.Backup
 
     /// - Parameters:
-    ///   - contents: The listing of the series.
+    ///   - listed: The listing of the series.
     ///   - uid: Distinguishes clusters of the same name; nil if the cluster is unknown locally.
     ///   - known: The cluster's local state directory; nil if it is unknown locally.
-    ///   - uploaded: `ClusterDirectory.lastUpload`, from before `contents` was listed.
+    ///   - uploaded: `ClusterDirectory.lastUpload`, from before the series was listed.
     init(
         at moment: Moment,
-        in contents: BackupSeries.Contents,
+        in listed: BackupSeries.Contents,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,
         uid: String?,
         _ known: ClusterDirectory?,
         uploaded: StoredChange?
     ) throws(OperatorError) {
-        let name = moment.wanted.backup ?? ""
+        var contents = listed
+        contents.add(origins: try known?.record()?.origins ?? [])
         try series.checkReadable(moment.wanted, in: contents, of: uid)
-        let named = try series.backup(name, in: contents, of: uid)
-        let wanted = try moment.restore(from: named.revision)
-        target = try LogTarget(wanted, near: named, in: contents, series, spec, uploaded: uploaded)
-        {
-            known?.logTime(of: $0, in: contents)
+        let name = moment.wanted.backup ?? ""
+        let choice =
+            name == "latest"
+            ? try series.timeline(for: moment.wanted, in: contents, of: uid)
+            : (chosen: nil, caveat: nil)
+        let logTime = { [contents] (lineage: String) in known?.logTime(of: lineage, in: contents) }
+        if let timeline = choice.chosen, timeline.backups.isEmpty, let origin = timeline.origin {
+            let wanted = try moment.restore(from: origin.firstRevision)
+            var limit = Int64.max
+            if wanted.time != nil || wanted.revision != nil {
+                limit = try series.revision(
+                    for: wanted,
+                    of: "\(timeline.id)",
+                    in: contents,
+                    spec,
+                    logTime
+                ).1
+            }
+            try self.init(from: origin, upTo: limit, in: contents, series, spec)
+            self.wanted = wanted
+        } else {
+            let named =
+                if let last = choice.chosen?.backups.last { last } else {
+                    try series.backup(name, in: contents, of: uid)
+                }
+            let wanted = try moment.restore(from: named.revision)
+            let target = try LogTarget(
+                wanted,
+                near: named,
+                in: contents,
+                series,
+                spec,
+                uploaded: uploaded,
+                known: logTime
+            )
+            self.init(named, target, in: contents, series, spec)
+            self.wanted = wanted
         }
-        backup = target?.base ?? named
+        caveat = choice.caveat
+    }
+
+    init(
+        _ named: Backup,
+        _ target: LogTarget?,
+        in contents: BackupSeries.Contents,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup
+    ) {
+        let base = target?.base ?? named
+        (backup, self.target) = (base, target)
+        point = TimelineOrigin.Parent(
+            cluster: "\(series.cluster)",
+            timeline: base.timeline,
+            backup: base.name,
+            revision: target?.revision ?? base.revision
+        )
         (self.contents, self.series, self.spec) = (contents, series, spec)
+    }
+
+    /// Throws unless the route starts with a backup.
+    init(
+        _ route: Route,
+        in contents: BackupSeries.Contents,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup
+    ) throws(OperatorError) {
+        switch route.start {
+        case .elsewhere(let origin): throw series.noBackup(after: origin)
+        case .backup(let base, let segments, let revision):
+            self.init(
+                base,
+                LogTarget(base, segments, revision: revision),
+                in: contents,
+                series,
+                spec
+            )
+            legs = route.legs
+        }
+    }
+
+    /// A revision of a timeline that has no backup; by default, the last that it has logged.
+    init(
+        from origin: TimelineOrigin,
+        upTo limit: Int64 = .max,
+        in contents: BackupSeries.Contents,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup
+    ) throws(OperatorError) {
+        let end = contents.logEnd(after: origin, upTo: limit)
+        guard limit == .max || end == limit else {
+            throw OperatorError(
+                .notFound,
+                "revision \(limit) of \(series.cluster) cannot be restored",
+                at: series.place,
+                remedy: "restorable: \(contents.reach(of: "\(origin.timeline)"))"
+            )
+        }
+        try self.init(contents.route(from: origin, upTo: limit), in: contents, series, spec)
+        (point.timeline, point.backup, point.revision) = (origin.timeline, nil, end)
+    }
+
+    /// The last revision in the snapshot. `point` has a higher one if a restore began a timeline
+    /// with this data, and nothing has changed since.
+    var revision: Int64 { legs.last?.revision ?? target?.revision ?? backup.revision }
+
+    /// The backup's own snapshot is all that it takes.
+    var isBackup: Bool { target == nil && legs.isEmpty }
+
+    /// Refuses a revision whose users and roles no backup has, unless a restore has accepted that.
+    package func checkUsers() throws(OperatorError) {
+        if point.timeline == backup.timeline { try target?.checkUsers(series, spec) }
+    }
+
+    /// Turns the backup's snapshot into this one.
+    func complete(with replay: Replay, tell: (String) -> Void) async throws(OperatorError) {
+        if let target {
+            try await replay.apply(target.deltas, to: target.revision, series, spec, tell: tell)
+        }
+        let reached = target?.revision ?? backup.revision
+        try await replay.apply(legs, after: reached, series, spec, tell: tell)
     }
 
     /// Lists the backup store and resolves `moment` against the listing.
@@ -101,7 +228,15 @@ package struct PastSnapshot {
 
     /// A name for use in messages.
     package var name: String {
-        target.map { "revision \($0.revision)" } ?? "backup \(backup.name)"
+        isBackup ? "backup \(backup.name)" : "revision \(revision)"
+    }
+
+    /// For the status of a restore.
+    package var source: String {
+        let data = target.map { "\($0.name), based on \(backup.name)" } ?? "backup \(backup.name)"
+        let notes = [outage?.caveat, caveat].compactMap(\.self).map { " (\($0))" }.joined()
+        guard point.timeline != backup.timeline else { return data + notes }
+        return point.describe(basedOn: data) + notes
     }
 
     /// Set if only one of two stores could be listed.
@@ -131,7 +266,7 @@ package struct PastSnapshot {
         }
         // The target omits a damaged last segment, which has to be read to get marked.
         let segments = target?.gap == nil ? target?.deltas : contents.deltas(after: backup)
-        for part in segments ?? [] {
+        for part in (segments ?? []) + legs.flatMap(\.segments) {
             tell("reading delta log segments up to revision \(part.last)")
             _ = try storing { () throws(StoreError) in try series.fetch(part, ring) }
         }
@@ -171,9 +306,10 @@ package struct PastSnapshot {
                 }
             }
             try onDisk { () throws(DiskError) in try file.sync() }
-            guard let target else { return }
+            if isBackup { return }
             let tools = try host.snapshots(memberBinary)
-            try await target.apply(to: path, series, spec, in: work, on: disk, tools) { tell($0) }
+            let replay = Replay(path: path, work: work, disk: disk, snapshots: tools)
+            try await complete(with: replay, tell: tell)
         } catch {
             // A partial file could be mistaken for a complete one.
             try? disk.remove(path)
@@ -183,4 +319,11 @@ package struct PastSnapshot {
     }
 
     package static func workPath(of path: String) -> String { path + ".work" }
+}
+
+extension TimelineOrigin.Parent {
+    /// For a revision of a timeline that has no backup.
+    func describe(basedOn source: String) -> String {
+        "revision \(revision) of timeline \(timeline), which began with \(source)"
+    }
 }

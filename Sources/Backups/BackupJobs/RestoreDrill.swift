@@ -101,7 +101,7 @@ package final class RestoreDrill: Sendable {
         try await past.write(to: path, memberBinary: memberBinary, tell: tell)
         tell("checking \(past.name)")
         let facts = try await snapshots.facts(of: path)
-        if past.target == nil, facts.hash != past.backup.hash {
+        if past.isBackup, facts.hash != past.backup.hash {
             throw OperatorError(
                 .damaged,
                 "\(past.name) does not match the hash in its manifest"

@@ -16,7 +16,7 @@ package struct RestoreJob: Sendable {
     private let clocks: Clocks
     private let tools: any RecoveryTools
     private let programs: any ProgramStore
-    private let snapshots: any SnapshotTools
+    let snapshots: any SnapshotTools
     private let stopOrphans: StopOrphans
     private let pace = Pace()
 
@@ -127,11 +127,39 @@ package struct RestoreJob: Sendable {
         try clean(of: record)
         let name = "snapshot-\(prepared.tried.fileName).db"
         let path = "\(place.path)/\(name)"
-        var expected: UInt32?
-        var unsynced: (any DiskFile)?
-        defer { unsynced?.close() }
+        prepared.revision = try await write(source, to: path, record, &prepared)
+        try await checkEngine(canServe: path, prepared)
+        prepared.snapshot = "restore/\(name)"
+    }
+
+    /// Writes the source's snapshot, describes it in `prepared`, and returns its last revision.
+    private func write(
+        _ source: RestoreSource,
+        to path: String,
+        _ record: ClusterRecord?,
+        _ prepared: inout PreparedRestore
+    ) async throws(OperatorError) -> Int64 {
         switch source {
-        case .nothing: return
+        case .nothing: fatalError("a restore needs a source")
+        case .backup(let past): return try await write(past, to: path, &prepared)
+        case .repeated(let first, let rest):
+            let revision = try await write(first, to: path, record, &prepared)
+            guard revision == rest.origin.dataRevision else {
+                throw OperatorError(
+                    .refused,
+                    "\(prepared.source) has changed since timeline \(rest.origin.timeline) began",
+                    remedy: "choose the data to restore with `etcd-operator restore`"
+                )
+            }
+            prepared.parent = rest.point
+            prepared.source =
+                rest.point.describe(basedOn: prepared.source)
+            guard let series = rest.series, let record, !rest.legs.isEmpty else { return revision }
+            let spec = record.accepted.spec.backup
+            try await replay(on: path).apply(rest.legs, after: revision, series, spec) {
+                place.tell($0)
+            }
+            prepared.hasHash = true
         case .data(let data):
             prepared.source = data
             prepared.hasHash = try await salvage(data, record, to: path)
@@ -142,41 +170,42 @@ package struct RestoreJob: Sendable {
         case .web(let file):
             prepared.source = file.place
             prepared.hasHash = try download(file, to: path)
-        case .backup(let backup, let series, let spec, _):
-            prepared.source = "backup \(backup.name)"
-            prepared.backup = backup.name
-            prepared.asOf = backup.time
-            let target = try open(path, .create)
-            unsynced = target
-            prepared.hasHash = try fetch(backup, series, spec, to: target)
-            expected = backup.hash
         }
         place.tell("checking \(prepared.source)")
-        var facts = try await snapshots.facts(of: path)
-        if let expected, expected != facts.hash {
-            throw OperatorError(
-                .damaged,
-                "\(prepared.source) does not match the hash in its manifest"
-            )
-        }
-        // Sync after the check, so that writeback overlaps with it.
-        try onDisk { [unsynced] () throws(DiskError) in try unsynced?.sync() }
-        unsynced?.close()
-        unsynced = nil
-        if case .backup(let backup, let series, let spec, let target?) = source {
-            let work = place.path + "/work"
-            try await target.apply(to: path, series, spec, in: work, on: cluster.disk, snapshots) {
-                place.tell($0)
+        return try await snapshots.facts(of: path).hashRevision
+    }
+
+    private func write(
+        _ past: PastSnapshot,
+        to path: String,
+        _ prepared: inout PreparedRestore
+    ) async throws(OperatorError) -> Int64 {
+        let backup = past.backup
+        prepared.source = past.source
+        prepared.backup = backup.name
+        prepared.asOf = backup.time
+        prepared.parent = past.point
+        prepared.ancestors = past.contents.origins[past.point.timeline]?.ancestors
+        do {
+            let file = try open(path, .create)
+            defer { file.close() }
+            prepared.hasHash = try fetch(backup, past.series, past.spec, to: file)
+            place.tell("checking backup \(backup.name)")
+            let facts = try await snapshots.facts(of: path)
+            guard facts.hash == backup.hash else {
+                let what = "backup \(backup.name) does not match the hash in its manifest"
+                throw OperatorError(.damaged, what)
             }
-            facts = try await snapshots.facts(of: path)
-            prepared.source = "\(target.name), based on \(backup.name)"
+            // Sync after the check, so that writeback overlaps with it.
+            try onDisk { () throws(DiskError) in try file.sync() }
+            if past.isBackup { return facts.hashRevision }
         }
-        if case .backup(_, let series, _, _) = source, let caveat = series.caveat {
-            prepared.source += " (\(caveat))"
-        }
-        try await checkEngine(canServe: path, prepared)
-        prepared.revision = facts.hashRevision
-        prepared.snapshot = "restore/\(name)"
+        try await past.complete(with: replay(on: path)) { place.tell($0) }
+        return try await snapshots.facts(of: path).hashRevision
+    }
+
+    func replay(on path: String) -> Replay {
+        Replay(path: path, work: place.path + "/work", disk: cluster.disk, snapshots: snapshots)
     }
 
     /// Refuses a snapshot that the engine would serve without authentication, or could not open.

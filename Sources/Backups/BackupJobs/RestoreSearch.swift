@@ -14,8 +14,18 @@ enum RestoreSource {
     /// What a member has stored.
     case data(String)
     case web(WebFile)
-    /// With the spec by which it is found and opened.
-    indirect case backup(Backup, BackupSeries, ClusterSpec.Backup, LogTarget?)
+    indirect case backup(PastSnapshot)
+    /// The data that a timeline began with, from outside the store, and what has been logged since.
+    indirect case repeated(RestoreSource, Repetition)
+
+    struct Repetition {
+        /// That of the timeline which began with the source.
+        let origin: TimelineOrigin
+        let legs: [Route.Leg]
+        /// Nil if the cluster has no store.
+        let series: BackupSeries?
+        let point: TimelineOrigin.Parent
+    }
 
     /// A snapshot file, a member's directory or its data directory.
     init(path: String, on disk: any Disk) throws(OperatorError) {
@@ -51,15 +61,15 @@ struct RestoreSearch {
     func source(
         of wanted: ClusterSpec.Restore,
         _ record: ClusterRecord?
-    ) throws(OperatorError) -> (RestoreSource, FormerLives?) {
-        var past: FormerLives?
+    ) throws(OperatorError) -> (RestoreSource, Inheritance?) {
+        var past: Inheritance?
         if let record, record.phase == .planned, try spec().store.isThere {
             do throws(OperatorError) {
                 let series = try BackupSeries(of: cluster.name, spec())
                 let contents = try storing { () throws(StoreError) in
                     try series.contents(without: record.predecessors ?? [])
                 }
-                past = contents.present.last.map { FormerLives(of: $0, in: contents) }
+                past = contents.present.last.map { Inheritance(from: $0.timeline, in: contents) }
                 let heritage = try heritage(of: record, wanted, in: contents, series)
                 if let heritage { return heritage }
             } catch {
@@ -97,10 +107,20 @@ struct RestoreSearch {
         _ wanted: ClusterSpec.Restore,
         in contents: BackupSeries.Contents,
         _ series: BackupSeries
-    ) throws(OperatorError) -> (RestoreSource, FormerLives?)? {
+    ) throws(OperatorError) -> (RestoreSource, Inheritance?)? {
         let past = contents.present
         let isAsked = RestoreOrigin(id: wanted.id) != .earlierCluster
-        let last = isAsked ? past.last { $0.hasSeen(wanted.id) } : past.last
+        let choice = contents.choice(isAsked ? .restored(wanted.id) : .name)
+        // A cluster that left no backup has nothing to lose.
+        let hasBackups = { (last: Timeline) in past.contains { $0.uid == last.id.uid } }
+        let last = try series.timeline(of: choice).flatMap { found -> Timeline? in
+            if hasBackups(found) { return found }
+            guard let origin = found.origin, case .backup = contents.route(from: origin).start
+            else {
+                return isAsked ? nil : contents.timelines.last(where: hasBackups)
+            }
+            return found
+        }
         // The newest backup holds the latest data and lists the restores that have run. Naming one
         // of the cluster's own backups stays possible, as the way around an unreadable one.
         if last != nil || wanted.backup == nil || wanted.cluster != nil {
@@ -129,16 +149,23 @@ struct RestoreSearch {
         guard policy == .automatic else {
             throw unclear("spec.healing.dataLoss.policy is \(policy.rawValue)", series, wanted)
         }
-        let writer = try storing { () throws(StoreError) in try series.writer(of: last) }
+        var newest = PastSnapshot.Moment(backup: "latest")
+        newest.wanted.timeline = "\(last.id)"
+        let found = try PastSnapshot(
+            at: newest,
+            in: contents,
+            series,
+            try spec(),
+            uid: nil,
+            nil,
+            uploaded: nil
+        )
+        let writer = try storing { () throws(StoreError) in try series.writer(of: found.backup) }
         guard WriterPlace(writer)?.isLike(cluster.writerPlace) == true else {
             let why = "they were taken on another machine or from another state directory"
             throw unclear(why, series, wanted)
         }
-        let spec = try spec()
-        let target = try LogTarget(endOf: last, in: contents, series, spec, uploaded: nil)
-        var series = series
-        series.caveat = contents.outage?.caveat
-        return (.backup(last, series, spec, target), FormerLives(of: last, in: contents))
+        return (.backup(found), Inheritance(from: last.id, in: contents))
     }
 
     /// Whether to begin with a backup or with nothing is not for the operator to say.
@@ -177,17 +204,19 @@ struct RestoreSearch {
     private func backup(
         _ name: String,
         _ wanted: ClusterSpec.Restore
-    ) throws(OperatorError) -> (RestoreSource, FormerLives?) {
+    ) throws(OperatorError) -> (RestoreSource, Inheritance?) {
         let other = wanted.cluster
-        var owner = cluster.name
-        var spec = try spec()
-        if let other {
-            let parts = other.split(separator: "/").map(String.init)
-            let namespace = parts.count == 2 ? parts[0] : owner.namespace
-            owner = ClusterName(namespace: namespace, name: parts.last ?? other)
-            // Where it is not known here its backups may be where this one's are.
-            let its = try state.cluster(owner).resource()?.spec.backup
-            if let its, its.store.isThere { spec = its }
+        let record = other == nil ? try cluster.record() : nil
+        let (owner, spec) = try storeOf(other)
+        if !spec.store.isThere, let record,
+            let origin = record.origins?.last(where: \.isRepeatable),
+            RestoreOrigin(id: wanted.id) == .dataLoss
+        {
+            var known = BackupSeries.Contents()
+            known.add(origins: record.origins ?? [])
+            if let source = try repetition(of: origin, in: known, nil, record) {
+                return (source, nil)
+            }
         }
         var series = try BackupSeries(of: owner, spec)
         let isMoment = name == "latest" || wanted.time != nil || wanted.revision != nil
@@ -202,11 +231,14 @@ struct RestoreSearch {
             if !isStored { series = try BackupSeries(of: owner, spec, with: cluster) }
         }
         let uploaded = state.cluster(owner).lastUpload(to: spec)
-        let contents = try storing { () throws(StoreError) in try series.contents() }
-        series.caveat = contents.outage?.caveat
-        let uid = other == nil ? try cluster.record()?.uid : nil
+        var contents = try storing { () throws(StoreError) in try series.contents() }
+        contents.add(origins: record?.origins ?? [])
+        let uid = record?.uid
         try series.checkReadable(wanted, in: contents, of: uid)
-        guard let backup = contents.backup(name, of: uid) else {
+        let timeline =
+            name == "latest" ? try series.timeline(for: wanted, in: contents, of: uid).chosen : nil
+        guard let id = timeline?.id ?? contents.backups.first(where: { $0.name == name })?.timeline
+        else {
             let why = contents.problems[name].map { "cannot be used: \($0)" } ?? "not found"
             throw OperatorError(
                 .notFound,
@@ -216,8 +248,9 @@ struct RestoreSearch {
                     "list the backups with `etcd-operator backup list \(series.cluster.argument)`"
             )
         }
+        let isAutomatic = RestoreOrigin(id: wanted.id) == .dataLoss
         // Nobody has asked for this restore, so nobody has said that a namesake's will do.
-        if RestoreOrigin(id: wanted.id) == .dataLoss, backup.uid != uid {
+        if isAutomatic, id.uid != uid {
             let what = "\(series.place) has no backup of this cluster, only of others with "
             throw OperatorError(
                 .notFound,
@@ -226,51 +259,111 @@ struct RestoreSearch {
                     "choose one with `etcd-operator restore \(series.cluster.argument) --to BACKUP`"
             )
         }
-        if RestoreOrigin(id: wanted.id) == .dataLoss {
-            try checkNothingNewer(than: backup, in: contents, spec, uploaded: uploaded)
+        if isAutomatic, let timeline {
+            try checkNothingNewer(than: timeline, in: contents, spec, uploaded: uploaded)
         }
-        let past = other == nil ? FormerLives(of: backup, in: contents) : nil
-        let log = LogDirectory(of: cluster.backups).observation()
-        let isAstray =
-            log?.isAstray == true && log?.incarnation == backup.incarnation
-            && backup.time > log?.time ?? backup.time
-        if other == nil, isAstray, wanted.time == nil, wanted.revision == nil {
-            // What the log tells of came after another history than this backup's.
-            return (.backup(backup, series, spec, nil), past)
+        let past = other == nil ? Inheritance(from: id, in: contents) : nil
+        let isEnd = wanted.time == nil && wanted.revision == nil
+        if isEnd, let record, id.uid == uid, let timeline, timeline.backups.isEmpty,
+            let origin = timeline.origin,
+            let source = try repetition(of: origin, in: contents, series, record)
+        {
+            return (source, past)
         }
-        let target = try LogTarget(
-            wanted,
-            near: backup,
+        var moment = PastSnapshot.Moment(backup: name)
+        moment.wanted = wanted
+        moment.wanted.backup = name
+        let known = other == nil ? cluster : nil
+        let found = try PastSnapshot(
+            at: moment,
             in: contents,
             series,
             spec,
-            uploaded: uploaded,
-            known: { other == nil ? cluster.logTime(of: $0, in: contents) : nil }
+            uid: uid,
+            known,
+            uploaded: uploaded
         )
-        guard let target else { return (.backup(backup, series, spec, nil), past) }
-        // Where all data is lost there is nobody to ask, and old users are better than none.
-        if wanted.allowsOldUsers != true, RestoreOrigin(id: wanted.id) != .dataLoss {
-            try target.checkUsers(series, spec)
+        if isEnd, let log = known.flatMap({ LogDirectory(of: $0.backups).observation() }),
+            log.isAstray == true, log.incarnation == found.backup.incarnation,
+            found.backup.time > log.time ?? found.backup.time
+        {
+            // The log is of another history than this backup.
+            return (.backup(PastSnapshot(found.backup, nil, in: contents, series, spec)), past)
         }
-        return (.backup(target.base, series, spec, target), past)
+        // Where all data is lost there is nobody to ask, and old users are better than none.
+        if wanted.allowsOldUsers != true, !isAutomatic { try found.checkUsers() }
+        return (.backup(found), past)
+    }
+
+    /// The name of a cluster, and where its backups are.
+    ///
+    /// - Parameter other: As in `spec.restore.from.cluster`; nil for this cluster.
+    private func storeOf(_ other: String?) throws(OperatorError) -> (
+        ClusterName, ClusterSpec.Backup
+    ) {
+        guard let other else { return (cluster.name, try spec()) }
+        let parts = other.split(separator: "/").map(String.init)
+        let namespace = parts.count == 2 ? parts[0] : cluster.name.namespace
+        let owner = ClusterName(namespace: namespace, name: parts.last ?? other)
+        // Where it is not known here its backups may be where this one's are.
+        guard let its = try state.cluster(owner).resource()?.spec.backup, its.store.isThere else {
+            return (owner, try spec())
+        }
+        return (owner, its)
+    }
+
+    /// How to rebuild a timeline without a backup whose first data came from outside its store, as
+    /// long as the spec says from where. Nil if the store has that data, or the spec does not say.
+    private func repetition(
+        of last: TimelineOrigin,
+        in contents: BackupSeries.Contents,
+        _ own: BackupSeries?,
+        _ record: ClusterRecord
+    ) throws(OperatorError) -> RestoreSource? {
+        let route = contents.route(from: last)
+        guard case .elsewhere(let origin) = route.start else { return nil }
+        let source: RestoreSource
+        if let parent = origin.parent {
+            var (owner, spec) = try storeOf(parent.cluster)
+            if origin.cause == .promotion { spec = record.accepted.spec.standbySource ?? spec }
+            let series = try BackupSeries(of: owner, spec)
+            let listed = try storing { () throws(StoreError) in try series.contents() }
+            guard let first = listed.route(to: parent) else { return nil }
+            source = .backup(try PastSnapshot(first, in: listed, series, spec))
+        } else if let declared = record.accepted.spec.restore, declared.id == origin.restore,
+            declared.backup == nil
+        {
+            source = try self.source(of: declared, record).0
+        } else {
+            return nil
+        }
+        let point = TimelineOrigin.Parent(
+            cluster: "\(cluster.name)",
+            timeline: last.timeline,
+            backup: nil,
+            revision: contents.logEnd(after: last)
+        )
+        return .repeated(source, .init(origin: origin, legs: route.legs, series: own, point: point))
     }
 
     /// An automatic restore waits for an unreachable store that is known to hold newer data than
     /// the other. Only a user may give that data up.
     private func checkNothingNewer(
-        than backup: Backup,
+        than timeline: Timeline,
         in contents: BackupSeries.Contents,
         _ spec: ClusterSpec.Backup,
         uploaded: StoredChange?
     ) throws(OperatorError) {
         guard let outage = contents.outage else { return }
-        let reached = contents.deltas(after: backup).last?.last ?? backup.revision
+        let start = timeline.backups.last?.revision ?? timeline.origin?.firstRevision ?? 0
+        let lineage = "\(timeline.id)"
+        let reached = contents.deltas(of: lineage, after: start).last?.last ?? start
         let stores = cluster.backups.memory().forStores(of: spec).stores ?? []
         let last = stores.first { $0.seen.place == outage.place }?.seen.last
         let hasNewerBackup = last.map {
-            ($0.incarnation, $0.revision) > (backup.incarnation, reached)
+            ($0.incarnation, $0.revision) > (timeline.id.incarnation, reached)
         }
-        let hasNewerLog = (uploaded?.lastRevision(in: backup.lineage) ?? 0) > reached
+        let hasNewerLog = (uploaded?.lastRevision(in: lineage) ?? 0) > reached
         guard hasNewerBackup == true || hasNewerLog else { return }
         throw OperatorError(
             .store,
@@ -317,17 +410,4 @@ struct RestoreSearch {
 
 extension Backup {
     fileprivate func hasSeen(_ restore: String) -> Bool { restores?.contains(restore) ?? false }
-}
-
-extension FormerLives {
-    fileprivate init(of backup: Backup, in contents: BackupSeries.Contents) {
-        // The manifests of those whose data is damaged are right.
-        let all = contents.backups + contents.damaged
-        let same = all.filter { $0.uid == backup.uid && contents.deleted[$0.name] == nil }
-        self.init(
-            uids: Set(all.map(\.uid)).sorted(),
-            restores: Set(same.flatMap { $0.restores ?? [] }).sorted(),
-            revision: all.map(\.revision).max() ?? 0
-        )
-    }
 }

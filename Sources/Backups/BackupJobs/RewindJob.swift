@@ -31,6 +31,7 @@ package struct RewindJob {
             guard earlier.phase == .pending else { return }
             status.safetyBackup = earlier.safetyBackup
         }
+        try cluster.backups.save(rewindSource: order)
         guard let record = try cluster.record() else {
             throw OperatorError(.state, "\(cluster.name) has no record")
         }
@@ -118,6 +119,29 @@ package struct RewindJob {
 extension BackupDirectory {
     fileprivate var rewindPlace: WorkPlace { WorkPlace(path: path + "/rewind", disk: disk) }
     fileprivate var rewindsPath: String { path + "/rewind/results.json" }
+
+    private var rewindSourcesPath: String { path + "/rewind/sources.json" }
+
+    /// The last request of each user. The next attempt replaces a file that cannot be read.
+    private func rewindSources() -> [String: ClusterSpec.Restore] {
+        (try? StateFile.load([String: ClusterSpec.Restore].self, at: rewindSourcesPath, on: disk))
+            ?? [:]
+    }
+
+    fileprivate func save(rewindSource order: RewindOrder) throws(OperatorError) {
+        var all = rewindSources()
+        all[order.user] = order.restore
+        try StateFile.save(all, at: rewindSourcesPath, on: disk)
+    }
+
+    /// The rewinds that have begun and not ended, whose sources retention must keep.
+    func pendingRewinds() -> [ClusterSpec.Restore] {
+        let results = (try? rewinds()) ?? [:]
+        let pending = rewindSources().filter { user, wanted in
+            results[user].map { $0.id != wanted.id || $0.phase == .pending } ?? true
+        }
+        return pending.sorted { $0.key < $1.key }.map(\.value)
+    }
 
     /// Each user's last attempt, by the user's name.
     func rewinds() throws(OperatorError) -> [String: RewindStatus] {

@@ -53,11 +53,17 @@ extension ClusterSpec.Backup.Store {
     }
 
     /// Opens the store as one of two.
-    func timed(for cluster: ClusterName, timeout: Duration?) -> any ObjectStore {
+    ///
+    /// - Parameter slot: Where the spec has it, for the advice in errors.
+    func timed(for cluster: ClusterName, in slot: ClusterSpec.StoreSlot, timeout: Duration?)
+        -> any ObjectStore
+    {
         if let store = host.store { return store(self) }
         // HTTP requests have their own timeouts, and listing a large bucket takes many of them.
         let limit = timeout ?? .seconds(folder == nil ? 3600 : 300)
-        return TimedStore(place: place ?? "", timeout: limit) { () throws(StoreError) in
+        return TimedStore(place: place ?? "", timeout: limit) { error in
+            StoreError(error.kind, slot.adapt(error.description))
+        } open: { () throws(StoreError) in
             do throws(OperatorError) {
                 return try open(for: cluster)
             } catch {
@@ -86,4 +92,9 @@ extension ClusterSpec.Backup.Store {
         )
         return S3Store(configuration, credentials)
     }
+}
+
+extension ClusterSpec.StoreSlot {
+    /// A store's advice names the fields of the first store. This makes it name those of the slot.
+    func adapt(_ message: String) -> String { message.replacing(Self.primary.path, with: path) }
 }

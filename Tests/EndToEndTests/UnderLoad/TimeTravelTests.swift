@@ -254,7 +254,7 @@ extension LoadedCluster {
     /// Where the store has what belongs to the cluster's present life.
     fileprivate func storedLife() throws -> String {
         let store = "\(cluster.folder.path)/backups/default/quickstart"
-        return "\(store)/\(try #require(fileNames(in: store).first))"
+        return "\(store)/\(try #require(fileNames(in: store).first { $0.hasSuffix("-1") }))"
     }
 
     /// The process that saves changes.

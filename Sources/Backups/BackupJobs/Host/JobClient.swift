@@ -10,6 +10,8 @@ package protocol JobMembers: Members {
     /// Like `look`, and waits for a member that is slow to accept a login.
     func lookPatiently(at urls: [String]) async -> [MemberLook]
 
+    /// The users that the operator has made a role for.
+    func managedUsers(at url: String) async throws(MemberError) -> [String]
     /// A connection of its own, so that a long stream delays no probe.
     func connect(to url: String) -> any JobClient
 }

@@ -63,7 +63,8 @@ final class DeltaWriter: Sendable {
         let memory = cluster.backups.memory().forStores(of: spec)
         let contents = try DeltaWriter.contents(of: record, lineage, memory)
         let fulls = (contents?.kept ?? memory.backups).filter { $0.lineage == lineage }
-        guard let fence = memory.fence, fence.lineage == lineage, !fulls.isEmpty,
+        guard let fence = memory.fence, fence.lineage == lineage,
+            !fulls.isEmpty || record.origin?.isRepeatable == true && !memory.hasBackedUp(lineage),
             contents == nil || contents?.epochs[lineage] == fence.epoch
         else {
             let why = "the delta log of \(cluster.name) needs a full backup to start from"
@@ -81,6 +82,7 @@ final class DeltaWriter: Sendable {
         let start = LogStart(
             in: spec.place ?? "",
             after: fulls,
+            origin: record.origin,
             stored: contents?.deltas.filter { $0.lineage == lineage },
             waiting: waiting,
             last: last?.incarnation == record.incarnation ? last : nil
@@ -150,12 +152,7 @@ final class DeltaWriter: Sendable {
 
     /// Queues a segment for upload. It is durable when this returns.
     func add(_ delta: Delta) throws(OperatorError) {
-        let content: [UInt8]
-        do {
-            content = try delta.serializedBytes()
-        } catch {
-            throw OperatorError(.process, "cannot encode a delta log segment: \(error)")
-        }
+        let content = try delta.encoded()
         let ring = try spec.keyRing()
         let part = DeltaObject(
             delta,

@@ -1,4 +1,5 @@
 package import Backup
+package import ClusterAPI
 package import Planning
 
 /// The position at which the delta log resumes or starts.
@@ -13,7 +14,8 @@ package struct LogStart: Hashable, Sendable {
 
     /// - Parameters:
     ///   - store: The location of the backup store.
-    ///   - fulls: The stored full backups of the current incarnation. Must not be empty.
+    ///   - fulls: The stored full backups of the current timeline.
+    ///   - origin: That timeline's, which is the base of its log until it has a full backup.
     ///   - stored: The stored segments; nil if the store is unreachable, in which case the previous
     ///     writer's record determines where the log ends.
     ///   - waiting: The segments queued for upload, in order.
@@ -21,17 +23,19 @@ package struct LogStart: Hashable, Sendable {
     package init(
         in store: String,
         after fulls: [Backup],
+        origin: TimelineOrigin? = nil,
         stored: [DeltaObject]?,
         waiting: [DeltaObject],
         last: LogObservation?
     ) {
         // Revisions only grow, and clocks may be set back.
-        guard let newest = fulls.max(by: { $0.revision < $1.revision }) else {
-            fatalError("a delta log requires a full backup")
+        let bases = fulls.isEmpty ? origin.map { [$0.firstRevision] } ?? [] : fulls.map(\.revision)
+        guard let full = bases.max(), let timeline = fulls.first?.timeline ?? origin?.timeline
+        else {
+            fatalError("a delta log requires a full backup or an origin")
         }
-        let full = newest.revision
         let own = ((stored ?? []) + waiting).sorted { $0.last < $1.last }
-        var seen = LogObservation(incarnation: newest.incarnation, first: full, revision: full)
+        var seen = LogObservation(incarnation: timeline.incarnation, first: full, revision: full)
         var end = own.last?.last
         if stored == nil, let last, last.store == store {
             seen = last
@@ -39,7 +43,7 @@ package struct LogStart: Hashable, Sendable {
             end = [end, last.saved].compactMap(\.self).max()
         } else {
             seen.revision = max(full, stored?.map(\.last).max() ?? 0)
-            seen.begin(with: own, fulls.map(\.revision))
+            seen.begin(with: own, bases)
         }
         if let last {
             (seen.time, seen.read) = (last.time, last.read)

@@ -39,35 +39,14 @@ package struct LogTarget: Sendable {
             self = end
             return
         }
-        var lineage = backup.lineage
-        if let time = wanted.time, wanted.backup == "latest" {
-            // It may have been in an earlier life.
-            let older = contents.kept.last {
-                $0.time <= time && $0.cause != .safety && $0.uid == backup.uid
-            }
-            lineage = older?.lineage ?? lineage
-        }
-        if let time = wanted.time {
-            let ring = try spec.keyRing()
-            let known = known(lineage)
-            let found: PastMoment
-            do throws(OperatorError) {
-                found = try storing { [lineage] () throws(StoreError) in
-                    try series.moment(at: time, of: lineage, in: contents, ring, known: known)
-                }
-            } catch {
-                guard error.code == .notFound else { throw error }
-                throw OperatorError(
-                    .notFound,
-                    "cannot determine the revision of \(series.cluster) at \(time): \(error.what)",
-                    at: series.place,
-                    remedy: "restorable: \(contents.reach(of: lineage))"
-                )
-            }
-            (moment, revision) = (found, found.before.revision)
-        } else {
-            (moment, revision) = (nil, wanted.revision ?? 0)
-        }
+        let lineage = backup.lineage
+        (moment, revision) = try series.revision(
+            for: wanted,
+            of: lineage,
+            in: contents,
+            spec,
+            known
+        )
         // To whoever makes the snapshot 0 means all that there is.
         guard revision > 0, let (base, deltas) = contents.base(for: revision, in: lineage) else {
             let requested = revision
@@ -86,6 +65,13 @@ package struct LogTarget: Sendable {
         }
         (self.base, self.deltas) = (base, deltas)
         gap = nil
+    }
+
+    /// A revision that is known to be reachable from this backup; nil if it is the backup's own.
+    init?(_ base: Backup, _ deltas: [DeltaObject], revision: Int64) {
+        if revision == base.revision { return nil }
+        (self.base, self.deltas, self.revision) = (base, deltas, revision)
+        (moment, gap) = (nil, nil)
     }
 
     /// All that is saved of a life of the cluster; nil where nothing came after the backup.
@@ -148,49 +134,6 @@ package struct LogTarget: Sendable {
         return "revision \(revision) (observed at \(moment.before.time)\(next))"
     }
 
-    /// Puts the snapshot that there would have been at the revision in the place of the base's.
-    ///
-    /// - Parameters:
-    ///   - path: The file that holds the base's snapshot.
-    ///   - work: A folder for what is needed meanwhile; it is removed.
-    func apply(
-        to path: String,
-        _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup,
-        in work: String,
-        on disk: any Disk,
-        _ snapshots: any SnapshotTools,
-        tell: (String) -> Void
-    ) async throws(OperatorError) {
-        let ring = try spec.keyRing()
-        // There may be more of them than a command line has room for.
-        let folder = work + "/deltas"
-        try onDisk { () throws(DiskError) in
-            try disk.createDirectory(work)
-            try disk.createDirectory(folder)
-        }
-        var size = try onDisk { () throws(DiskError) in try disk.status(path)?.size ?? 0 }
-        for part in deltas {
-            tell("fetching delta log segments: revision \(part.last) of \(revision)")
-            let content = try storing { () throws(StoreError) in
-                try series.fetch(part, ring)
-            }
-            size += Int64(content.count)
-            try onDisk { [size] () throws(DiskError) in
-                // This part, and then another database with all of them.
-                let needed = Int64(content.count) + size
-                try disk.checkRoom(for: needed, to: "replay the delta log in", folder)
-                try disk.replace("\(folder)/\(part.fileName)", with: content)
-            }
-        }
-        tell("replaying the delta log to revision \(revision)")
-        try await snapshots.rewind(path, folder, to: revision, as: work + "/past.db")
-        try onDisk { () throws(DiskError) in
-            try disk.rename(work + "/past.db", to: path)
-            try disk.removeAll(work)
-            try disk.syncDirectory(path.parent)
-        }
-    }
 }
 
 extension BackupSeries.Contents {
@@ -211,12 +154,43 @@ extension BackupSeries.Contents {
             if let end = deltas(after: backup).last { range.extend(to: end.last, end.time) }
             ranges.append(range)
         }
+        if ranges.isEmpty, let origin = TimelineID(lineage).flatMap({ origins[$0] }) {
+            return "revisions \(origin.firstRevision) to \(logEnd(after: origin))"
+        }
         let older = ranges.count > 5 ? ["\(ranges.count - 5) older"] : []
         return (older + ranges.suffix(5).map(\.description)).joined(separator: ", ")
     }
 }
 
 extension BackupSeries {
+    /// The revision that is asked for, by itself or by a time.
+    ///
+    /// - Parameter known: See `LogTarget.init`.
+    func revision(
+        for wanted: ClusterSpec.Restore,
+        of lineage: String,
+        in contents: Contents,
+        _ spec: ClusterSpec.Backup,
+        _ known: (_ lineage: String) -> Timestamp?
+    ) throws(OperatorError) -> (PastMoment?, Int64) {
+        guard let time = wanted.time else { return (nil, wanted.revision ?? 0) }
+        let ring = try spec.keyRing()
+        do throws(OperatorError) {
+            let found = try storing { () throws(StoreError) in
+                try moment(at: time, of: lineage, in: contents, ring, known: known(lineage))
+            }
+            return (found, found.before.revision)
+        } catch {
+            guard error.code == .notFound else { throw error }
+            throw OperatorError(
+                .notFound,
+                "cannot determine the revision of \(cluster) at \(time): \(error.what)",
+                at: place,
+                remedy: "restorable: \(contents.reach(of: lineage))"
+            )
+        }
+    }
+
     /// The segments that follow a backup, without the last one if that is damaged: a writer that
     /// crashes can leave a partial file in a directory store.
     fileprivate func deltas(

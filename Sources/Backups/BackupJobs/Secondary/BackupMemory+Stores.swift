@@ -22,8 +22,9 @@ extension BackupMemory {
         let staying = before.filter { places.contains($0.seen.place) }
         if places.count > 1 {
             next.stores = places.map { place in
-                staying.first { $0.seen.place == place }
-                    ?? StoreMemory(seen: StoreObservation(place: place))
+                var new = StoreMemory(seen: StoreObservation(place: place))
+                new.seen.isFilling = true
+                return staying.first { $0.seen.place == place } ?? new
             }
         }
         guard let first = staying.first else { return next }
@@ -49,9 +50,14 @@ extension BackupMemory {
             case .success(let own):
                 seen.failure = nil
                 seen.count = own.kept.count
-                seen.last = (own.present.last ?? own.kept.last).map(BackupObservation.Summary.init)
+                seen.last = (own.backup("latest") ?? own.kept.last).map(
+                    BackupObservation.Summary.init
+                )
                 if let backlog = contents.backlog(of: index, record) {
                     seen.behindSince = backlog.since
+                    let isFilling =
+                        backlog.hasBackups || seen.isFilling == true && backlog.since != nil
+                    seen.isFilling = isFilling ? true : nil
                 }
             }
             stores?[index].seen = seen

@@ -60,7 +60,9 @@ struct CatchUp {
                 try copy(item, to: index)
                 guard case .backup(let backup) = item else { continue }
                 seen.count += 1
-                if backup.time > seen.last?.time ?? Timestamp(seconds: 0) {
+                if seen.last.map({ (backup.incarnation, backup.time) > ($0.incarnation, $0.time) })
+                    ?? true
+                {
                     seen.last = BackupObservation.Summary(backup)
                 }
             } catch {
@@ -69,6 +71,7 @@ struct CatchUp {
             }
         }
         seen.behindSince = left.map(\.time).min()
+        if left.isEmpty { seen.isFilling = nil }
         seen.failure = failures.first.map { "cannot copy from the other store: \($0)" }
         memory.stores?[index].seen = seen
     }

@@ -70,7 +70,9 @@ final class PairUploader: Sendable {
             try upload(to: index, observer)
             try update(observer) { $0.report(nil, of: index, at: host.clocks.wallNow()) }
         } catch {
-            failure = error.description
+            failure = (index == 0 ? ClusterSpec.StoreSlot.primary : .secondary).adapt(
+                error.description
+            )
             // If this cannot be saved either, the session's next save fails and ends the job.
             try? update(observer) { $0.report(failure, of: index, at: host.clocks.wallNow()) }
         }

@@ -14,6 +14,9 @@ package struct StandbyJob: Sendable {
     /// Bytes of changes after which a file ends. They are applied in one transaction.
     private static let batchSize = 32 << 20
 
+    /// How long one of two stores may hang before the standby reads the other.
+    private static let storeTimeout = Duration.seconds(10)
+
     private let restore: RestoreJob
     private let order: StandbyOrder
 
@@ -41,13 +44,27 @@ package struct StandbyJob: Sendable {
         } catch {
             prepared.snapshot = ""
             prepared.standby = StandbyUpdate(order)
-            prepared.failure = error.description
+            prepared.failure = explain(error)
             prepared.lacksSpace = error.lacksSpace
             prepared.failures = failures + 1
             try removeFiles()
             try restore.save(prepared)
             throw error
         }
+    }
+
+    /// Makes the advice in an error name the standby's own fields, where it has them.
+    private func explain(_ error: OperatorError) -> String {
+        var text = error.description
+        guard let spec = try? cluster.record()?.accepted.spec, let standby = spec.standby else {
+            return text
+        }
+        if standby.store.isThere { text = ClusterSpec.StoreSlot.standby.adapt(text) }
+        if standby.secondary.isThere {
+            text = text.replacing("spec.backup.secondary", with: "spec.standby.secondary")
+        }
+        if spec.standbyUsesBackupKeys { return text }
+        return text.replacing("spec.backup.encryption", with: "spec.standby.encryption")
     }
 
     /// The operator orders a fetch only when it has no use for the last one's file.
@@ -63,26 +80,48 @@ package struct StandbyJob: Sendable {
         guard let record = try cluster.record(), let standby = record.accepted.spec.standby,
             let spec = record.accepted.spec.standbySource
         else { throw OperatorError(.notFound, "\(cluster.name) is not a standby") }
-        prepared.generation = record.accepted.metadata.generation
+        let generation = record.accepted.metadata.generation
+        prepared.generation = generation
         try removeFiles()
-        let series = try BackupSeries(of: standby.source(in: record.namespace), spec)
-        let course = if let known = try lookUp(in: series) { known } else { try survey(series) }
+        let source = standby.source(in: record.namespace)
+        var series = try BackupSeries(of: source, spec, timeout: Self.storeTimeout)
+        let course: StandbyCourse
+        do throws(OperatorError) {
+            course =
+                if let known = try lookUp(in: series, generation: generation) { known } else {
+                    try survey(series, record)
+                }
+        } catch {
+            // Both stores may only be slow to list.
+            guard series.secondary != nil, error.code == .store else { throw error }
+            series = try BackupSeries(of: source, spec)
+            course = try survey(series, record)
+        }
+        prepared.past = course.inheritance
         prepared.standby?.warning = course.warning
+        prepared.standby?.notice = course.notice
         let name = "restore/snapshot-\(order.asked.milliseconds)"
         let path = "\(cluster.path)/\(name)"
         if let base = course.base {
-            try await fetch(base, series, spec, to: path, &prepared)
+            try await fetch(PastSnapshot(base, nil, in: .init(), series, spec), to: path, &prepared)
+        } else if let origin = course.origin {
+            let contents = try storing { [series] () throws(StoreError) in try series.contents() }
+            let past = try PastSnapshot(from: origin, in: contents, series, spec)
+            try await fetch(past, to: path, &prepared)
         } else if let point = order.staged, let next = course.segments.first {
             do throws(OperatorError) {
                 try fetch(course.segments, after: point, series, spec, to: path, &prepared)
+                let isAll = prepared.standby?.point?.revision == course.segments.last?.last
+                prepared.standby?.isComplete = isAll && course.isComplete
             } catch {
-                // With read-only credentials, the store cannot be told about the damage.
-                guard error.code == .damaged, let base = try survey(series, without: next).base
+                // A later full backup leads past a segment that is damaged, or whose key is gone.
+                guard let base = try survey(series, record, without: next).base
                 else { throw error }
-                try await fetch(base, series, spec, to: path, &prepared)
+                let past = PastSnapshot(base, nil, in: .init(), series, spec)
+                try await fetch(past, to: path, &prepared)
             }
         } else {
-            prepared.standby?.isComplete = course.warning == nil
+            prepared.standby?.isComplete = course.isComplete
             return
         }
         prepared.snapshot = name
@@ -90,49 +129,62 @@ package struct StandbyJob: Sendable {
     }
 
     /// Nil if the last survey does not help.
-    private func lookUp(in series: BackupSeries) throws(OperatorError) -> StandbyCourse? {
+    private func lookUp(in series: BackupSeries, generation: Int64) throws(OperatorError)
+        -> StandbyCourse?
+    {
         // One that cannot be read is made again.
-        guard var known = try? StateFile.load(StandbySurvey.self, at: surveyPath, on: cluster.disk)
+        guard var known = try? StateFile.load(StandbySurvey.self, at: surveyPath, on: cluster.disk),
+            known.generation == generation
         else { return nil }
-        let next = try storing { () throws(StoreError) in try known.segments(for: order, in: series)
+        let listing = known.nextListing
+        let course = try storing { () throws(StoreError) in try known.course(for: order, in: series)
         }
-        guard let next else { return nil }
-        if !next.isEmpty { try StateFile.save(known, at: surveyPath, on: cluster.disk) }
-        return StandbyCourse(segments: next, warning: known.warning)
+        if course?.segments.isEmpty == false || known.nextListing != listing {
+            try StateFile.save(known, at: surveyPath, on: cluster.disk)
+        }
+        return course
     }
 
     private func survey(
         _ series: BackupSeries,
+        _ record: ClusterRecord,
         without damaged: DeltaObject? = nil
     ) throws(OperatorError) -> StandbyCourse {
+        let began = host.clocks.monotonicNow()
         // Before the listing, so that a backup in between causes another survey.
-        let names: [String] = try storing { () throws(StoreError) in
+        let landmarks: [String] = try storing { () throws(StoreError) in
             guard let point = order.staged else { return [] }
-            return try StandbySurvey.fullBackups(after: point, in: series)
+            return try StandbySurvey.landmarks(after: point, in: series)
         }
         var contents = try storing { () throws(StoreError) in try series.contents() }
         contents.deltas.removeAll { $0 == damaged }
         try series.checkReadable("latest", in: contents, of: order.staged?.uid)
-        guard let course = StandbyCourse(from: order.staged, in: contents) else {
+        let named = record.accepted.spec.standby?.timeline
+        guard var course = StandbyCourse(order, named: named, in: contents) else {
             let kind = order.staged == nil ? "" : " that continues the standby's data"
             throw OperatorError(
                 .notFound,
-                "\(series.store.place) has no backup of \(series.cluster)\(kind)",
+                "\(series.place) has no backup of \(series.cluster)\(kind)\(contents.outageNote)",
                 remedy: "check spec.standby.cluster and the store"
             )
         }
+        if let outage = contents.outage { course.add(notice: outage.caveat) }
         try onDisk { () throws(DiskError) in try cluster.disk.removeAll(surveyPath) }
-        if let point = order.staged, course.base == nil {
-            let log = contents.deltas.filter { $0.lineage == point.lineage }
+        if let point = order.staged, course.base == nil, course.origin == nil {
+            let log = contents.deltas.filter { $0.lineage == "\(point.timeline)" }
             let survey = StandbySurvey(
                 time: order.asked,
+                generation: record.accepted.metadata.generation,
+                milliseconds: (host.clocks.monotonicNow() - began).milliseconds,
                 backup: point.backup,
-                fullBackups: names,
-                segmentCount: contents.deltas.count,
-                logEnd: log.map(\.last).max(),
+                timeline: point.timeline,
+                landmarks: landmarks,
+                logEnd: log.map(\.last).max() ?? 0,
                 requiresEncryption: series.hasKey
-                    && contents.backups.contains { $0.lineage == point.lineage && $0.keyID != nil },
-                warning: course.warning
+                    && contents.backups.contains { $0.uid == point.uid && $0.keyID != nil },
+                warning: course.warning,
+                notice: course.notice,
+                isPartial: course.isPartial
             )
             try StateFile.save(survey, at: surveyPath, on: cluster.disk)
         }
@@ -140,14 +192,13 @@ package struct StandbyJob: Sendable {
     }
 
     private func fetch(
-        _ backup: Backup,
-        _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup,
+        _ past: PastSnapshot,
         to path: String,
         _ prepared: inout PreparedRestore
     ) async throws(OperatorError) {
-        prepared.source = "backup \(backup.name)"
-        let ring = try spec.keyRing()
+        let (backup, series) = (past.backup, past.series)
+        prepared.source = past.source
+        let ring = try past.spec.keyRing()
         let file = try onDisk { () throws(DiskError) in
             try cluster.disk.checkRoom(
                 for: backup.snapshot.size,
@@ -165,9 +216,19 @@ package struct StandbyJob: Sendable {
                 if let text { place.tell(text) }
             }
         }
+        try await past.complete(with: restore.replay(on: path)) { place.tell($0) }
         try await restore.checkEngine(canServe: path, prepared)
         prepared.standby?.isSnapshot = true
-        prepared.standby?.point = StandbyPoint(backup)
+        var point = StandbyPoint(backup)
+        if past.point.timeline != backup.timeline {
+            (point.uid, point.incarnation) = (
+                past.point.timeline.uid, past.point.timeline.incarnation
+            )
+            // The restore has changed the count, so the timeline's first backup is loaded too.
+            (point.revision, point.authRevision, point.isDetached) = (past.revision, nil, false)
+            point.time = (past.legs.last?.segments ?? past.target?.deltas)?.last?.time ?? point.time
+        }
+        prepared.standby?.point = point
     }
 
     private func fetch(
@@ -201,16 +262,10 @@ package struct StandbyJob: Sendable {
             if delta.authRevision > point.authRevision ?? .max { point.hasOldUsers = true }
         }
         merged.last = point.revision
-        let bytes: [UInt8]
-        do {
-            bytes = try merged.serializedBytes()
-        } catch {
-            throw OperatorError(.process, "cannot encode the source's changes: \(error)")
-        }
+        let bytes = try merged.encoded()
         try onDisk { () throws(DiskError) in try cluster.disk.replace(path, with: bytes) }
         prepared.source = "the changes up to revision \(point.revision)"
         prepared.standby?.point = point
-        let isComplete = point.revision == segments.last?.last && prepared.standby?.warning == nil
-        prepared.standby?.isComplete = isComplete
+
     }
 }

@@ -1,86 +1,118 @@
 import Backup
 import ClusterAPI
+import Controller
 import Planning
 
 /// What the last complete listing of a standby's source showed, stored as `restore/survey.json`.
 ///
-/// A store may hold hundreds of thousands of segments. So between surveys, the next segment and
-/// any new full backup are looked up by the prefixes of their names.
+/// A store may hold hundreds of thousands of segments. So between surveys, only the timelines, the
+/// full backups and the segments after the standby's data are listed.
 struct StandbySurvey: Codable {
-    private static let interval = Duration.seconds(600)
-    /// A promotion lists a store of this many segments in full, to miss nothing unusual.
-    private static let smallStore = 3000
+    /// Only a survey shows that a replaced cluster is still written, so a small store gets more.
+    private static let interval = Duration.seconds(30)...Duration.seconds(600)
 
     var time: Timestamp
+    /// That of the spec, which names the stores, the keys and perhaps the timeline.
+    var generation: Int64
+    /// How long the listing took.
+    var milliseconds: Int64
     /// The data that was continued; the survey says nothing about other data.
     var backup: String
-    /// The names of the manifests and markers of this incarnation and the next.
-    var fullBackups: [String]
-    var segmentCount: Int
-    /// The last revision that the log of this incarnation is known to have; nil if it is empty.
-    var logEnd: Int64?
+    var timeline: TimelineID
+    /// What `landmarks(after:in:)` returned.
+    var landmarks: [String]
+    /// The last revision that the timeline's log is known to have; 0 if it is empty.
+    var logEnd: Int64
     /// Unencrypted segments are not trusted.
     var requiresEncryption: Bool
     var warning: String?
+    var notice: String?
+    var isPartial: Bool
+    /// Set if the store lists a whole log in order to return its end, as Azure does. Until then,
+    /// only the next segment is looked up.
+    var nextListing: Timestamp?
 
-    /// The segments after the staged data; nil if it takes a new survey to tell.
-    mutating func segments(
+    /// Nil if it takes a new survey to tell. A promotion always makes one.
+    mutating func course(
         for order: StandbyOrder,
         in series: BackupSeries
-    ) throws(StoreError) -> [DeltaObject]? {
+    ) throws(StoreError) -> StandbyCourse? {
         let age = order.asked.since(time)
-        guard let point = order.staged, point.backup == backup, age >= .zero, age < Self.interval,
-            point.revision >= logEnd ?? 0 || warning != nil,
-            !order.isFinal || segmentCount > Self.smallStore,
-            try Self.fullBackups(after: point, in: series) == fullBackups
+        let isUnsettled = warning != nil || isPartial
+        let took = Duration.milliseconds(milliseconds)
+        let pause = isUnsettled ? took * 10 : max(took * 100, Self.interval.lowerBound)
+        let limit = min(pause, Self.interval.upperBound)
+        guard let point = order.staged, point.backup == backup, point.timeline == timeline,
+            age >= .zero, age < limit, !order.isFinal, point.revision >= logEnd || isUnsettled,
+            try Self.landmarks(after: point, in: series) == landmarks
         else { return nil }
-        if point.isDetached { return [] }
-        var found: [DeltaObject] = []
-        // The segment that follows a full backup may begin before that backup's revision.
-        var starts: Set<Int64> = [point.revision + 1]
-        if let logEnd, logEnd < point.revision { starts.insert(logEnd + 1) }
-        var reached = point.revision
-        while let first = starts.min(), found.count < 100 {
-            starts.remove(first)
-            let candidates = try series.segments(of: point.lineage, startingAt: first)
-                .filter { [requiresEncryption] in $0.isSealed || !requiresEncryption }
-            guard let next = candidates.max(by: { $0.last < $1.last }) else { continue }
-            starts.insert(next.last + 1)
-            logEnd = max(logEnd ?? 0, next.last)
-            guard next.last > reached else { continue }
-            found.append(next)
-            reached = next.last
-        }
-        // With a backlog, one listing is faster.
-        return starts.isEmpty ? found : nil
+        var found = BackupSeries.Contents()
+        var isListed = true
+        if !point.isDetached { (found.deltas, isListed) = try later(than: point, order, series) }
+        let last = found.deltas.map(\.last).max() ?? 0
+        found.deltas.removeAll { [requiresEncryption] in requiresEncryption && !$0.isSealed }
+        let segments = found.deltas(of: "\(timeline)", after: point.revision)
+        // The survey says why the rest cannot be used.
+        guard last <= segments.last?.last ?? point.revision || warning != nil else { return nil }
+        logEnd = max(logEnd, last)
+        return StandbyCourse(
+            segments: segments,
+            warning: warning,
+            notice: notice,
+            isPartial: isPartial || !isListed
+        )
     }
 
-    static func fullBackups(
-        after point: StandbyPoint,
-        in series: BackupSeries
-    ) throws(StoreError) -> [String] {
-        var names: [String] = []
-        for lineage in [point.lineage, "\(point.uid)-\(point.incarnation + 1)"] {
-            names += try series.objects(of: lineage, startingWith: "full-").map(\.name)
+    /// The segments that may have later revisions, and whether those are all.
+    private mutating func later(
+        than point: StandbyPoint,
+        _ order: StandbyOrder,
+        _ series: BackupSeries
+    ) throws(StoreError) -> ([DeltaObject], Bool) {
+        // The segment that follows a full backup may begin before that backup's revision.
+        let next = DeltaObject.prefix(startingAt: min(logEnd, point.revision) + 1)
+        let isDue = nextListing.map { $0 <= order.asked } ?? true
+        let folder = "\(series.folder)/\(timeline)"
+        let began = host.clocks.monotonicNow()
+        let objects = try series.objects { store throws(StoreError) in
+            isDue
+                ? try store.list(folder, startingWith: "delta-", after: next)
+                : try store.list(folder, startingWith: next)
         }
-        return names.filter { $0.hasSuffix(".json") || $0.hasSuffix(".damaged") }
+        let took = host.clocks.monotonicNow() - began
+        if isDue {
+            let pause = min(.seconds(120), took * 10)
+            nextListing = took < .seconds(1) ? nil : order.asked.advanced(by: pause)
+        }
+        return (objects.compactMap { DeltaObject(name: $0.name, size: $0.size) }, isDue)
+    }
+
+    /// The names whose change calls for a survey: origins, and the manifests and marks of this
+    /// timeline and the next. An earlier release stores no origins.
+    static func landmarks(after point: StandbyPoint, in series: BackupSeries) throws(StoreError)
+        -> [String]
+    {
+        let next = TimelineID(uid: point.uid, incarnation: point.incarnation + 1)
+        let objects = try series.objects { store throws(StoreError) in
+            var found = try store.list(series.originsFolder)
+            for timeline in [point.timeline, next] {
+                found += try store.list("\(series.folder)/\(timeline)", startingWith: "full-")
+                    .filter { $0.name.hasSuffix(".json") || $0.name.hasSuffix(".damaged") }
+            }
+            return found
+        }
+        return objects.map(\.name)
     }
 }
 
 extension BackupSeries {
+    /// What each store lists, one after the other. Throws only if all fail.
     fileprivate func objects(
-        of lineage: String,
-        startingWith prefix: String
+        _ list: (any ObjectStore) throws(StoreError) -> [StoredObject]
     ) throws(StoreError) -> [StoredObject] {
-        try store.list("\(cluster.namespace)/\(cluster.name)/\(lineage)", startingWith: prefix)
-    }
-
-    fileprivate func segments(
-        of lineage: String,
-        startingAt revision: Int64
-    ) throws(StoreError) -> [DeltaObject] {
-        let digits = String(repeating: "0", count: 19 - "\(revision)".count) + "\(revision)"
-        return try objects(of: lineage, startingWith: "delta-\(digits)-")
-            .compactMap { DeltaObject(name: $0.name, size: $0.size) }
+        var stores = WriteSet(self)
+        var found: [StoredObject] = []
+        try stores.write { copy, _ throws(StoreError) in found += try list(copy.store) }
+        return found
     }
 }

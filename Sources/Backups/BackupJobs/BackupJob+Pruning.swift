@@ -1,0 +1,90 @@
+import Backup
+import ClusterAPI
+import Controller
+import DiskIO
+import Machine
+import Planning
+
+extension BackupJob {
+    /// Applies each store's retention. The backup is already stored, so a failure only warns.
+    func prune(
+        _ series: BackupSeries,
+        _ targets: WriteSet,
+        _ record: ClusterRecord,
+        _ memory: inout BackupMemory
+    ) {
+        tell("pruning old backups")
+        let end = LogDirectory(of: directory).stored(of: record, memory)
+        let check = SegmentCheck(known: memory.unreadableSegments, reads: false)
+        var contents: BackupSeries.Contents
+        do throws(StoreError) {
+            contents = try series.contents(known: memory.known, of: record.uid, checking: check)
+        } catch {
+            memory.pruneFailure = error.description
+            return
+        }
+        contents = withoutDuplicateStore(contents, series, &memory)
+        let needed = neededBackups(in: contents, record)
+        memory.pruneFailure = nil
+        var listings = contents.listings
+        for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
+        {
+            // The second store's retention must never apply to the first.
+            if store.index == 1, memory.areStoresDistinct != true { continue }
+            // After a change of stores, the old one has history that the new one still has to copy.
+            // A younger backlog is only a segment that arrived between the two listings.
+            let other = 1 - store.index
+            if targets.indices.contains(other),
+                let since = contents.backlog(of: other, record)?.since,
+                host.clocks.wallNow().since(since) > .seconds(600)
+            {
+                continue
+            }
+            do throws(StoreError) {
+                try store.series.prune(record, store: store.index, keeping: needed, &store.contents)
+            } catch {
+                memory.pruneFailure = error.naming(store.series.store.place).description
+            }
+            if listings.isEmpty {
+                contents = store.contents
+            } else {
+                listings[store.index] = .success(store.contents)
+            }
+        }
+        if !listings.isEmpty { contents = series.merge(listings, lost: contents.lost) }
+        memory.take(contents, end)
+        memory.survey(contents, of: record)
+    }
+
+    /// The backups that something is about to be restored from, and why, by their names.
+    private func neededBackups(in contents: BackupSeries.Contents, _ record: ClusterRecord)
+        -> [String: String]
+    {
+        var needed: [String: String] = [:]
+        // Such a timeline may never get a backup, and the log after the base would grow forever.
+        for origin in contents.originsInUse
+        where contents.now.since(origin.began) < .seconds(7 * 86_400) {
+            guard case .backup(let base, _, _) = contents.route(from: origin).start else {
+                continue
+            }
+            needed[base.name] = "timeline \(origin.timeline) began with it, and has no backup yet"
+        }
+        let declared = record.accepted.spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
+        for wanted in [declared].compactMap(\.self) + directory.pendingRewinds() {
+            for name in contents.bases(of: wanted) {
+                needed[name] = "needed by restore \(wanted.id)"
+            }
+        }
+        return needed
+    }
+}
+
+extension BackupSeries.Contents {
+    /// The names of the backups that a restore may start from.
+    fileprivate func bases(of wanted: ClusterSpec.Restore) -> [String] {
+        var base: Backup?
+        if let time = wanted.time { base = present.last { $0.time <= time } }
+        if let revision = wanted.revision { base = present.last { $0.revision <= revision } }
+        return [wanted.backup, base?.name].compactMap(\.self)
+    }
+}

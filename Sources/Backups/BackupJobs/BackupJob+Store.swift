@@ -1,0 +1,187 @@
+import Backup
+import ClusterAPI
+package import Controller
+import DiskIO
+import Machine
+import Planning
+import StateFiles
+
+/// Checking the stores, and claiming the timeline in them.
+extension BackupJob {
+    /// Checks that the store still has what it had, and records any loss for the status.
+    ///
+    /// - Parameter catchesUp: Also write what a store lacks: the origin of a new timeline, and what
+    ///   only the other store has, which takes minutes.
+    package func look(catchesUp: Bool = false) throws(OperatorError) {
+        guard let record = try cluster.record() else { return }
+        let before = directory.memory()
+        var memory = before.forStores(of: record.accepted.spec.backup)
+        var listed: (series: BackupSeries, contents: BackupSeries.Contents)?
+        do throws(OperatorError) {
+            let (series, contents) = try list(record, &memory, readsSegments: true)
+            listed = (series, contents)
+            // Keep the error of a failed backup: its cause may persist.
+            if memory.failures == 0 { memory.failure = nil }
+        } catch {
+            memory.tried = host.clocks.wallNow()
+            if memory.failures == 0 { memory.failure = error.description }
+        }
+        // Lock only after listing, so that a slow store does not block a backup.
+        guard try cluster.record()?.uid == record.uid else { return }
+        let lock: any DiskLock
+        do throws(OperatorError) {
+            lock = try directory.lock()
+        } catch {
+            guard error.code == .locked else { throw error }
+            return
+        }
+        defer { lock.release() }
+        // Remove the leftovers of a job that was killed while copying.
+        try cleanUnlessPacked()
+        // A backup that ran meanwhile has recorded a newer listing.
+        guard directory.memory() == before else { return }
+        guard catchesUp, let (series, contents) = listed else { return try directory.save(memory) }
+        do throws(OperatorError) {
+            try open(record, series, contents, &memory)
+        } catch {
+            memory.tried = host.clocks.wallNow()
+            if memory.failures == 0 { memory.failure = error.description }
+        }
+        // The status must show a backlog while it is being copied.
+        try directory.save(memory)
+        guard series.secondary != nil, memory.areStoresDistinct != false else { return }
+        tell("comparing the backup stores")
+        CatchUp(record: record, directory: directory, series: series, contents: contents).run(
+            &memory
+        )
+        try directory.save(memory)
+    }
+
+    /// Claims a rebuilt cluster's new timeline ahead of its first backup, so that its delta log can
+    /// start, and no reader takes the data that it has replaced for the newest.
+    private func open(
+        _ record: ClusterRecord,
+        _ series: BackupSeries,
+        _ contents: BackupSeries.Contents,
+        _ memory: inout BackupMemory
+    ) throws(OperatorError) {
+        guard let origin = record.origin, origin.cause != .empty else { return }
+        var targets = WriteSet(series, listed: contents)
+        defer { memory.note(targets) }
+        var fence = memory.fence
+        if fence?.lineage != record.lineage {
+            if memory.hasBackedUp(record.lineage) { return }
+            fence = try passFence(Order(), of: record, series, contents, &targets, &memory)
+        }
+        try announce(record, contents, in: &targets)
+        memory.fence = fence
+    }
+
+    /// Stores the record's origins in each store that lacks them.
+    func announce(
+        _ record: ClusterRecord,
+        _ contents: BackupSeries.Contents,
+        in targets: inout WriteSet
+    ) throws(OperatorError) {
+        try storing { () throws(StoreError) in
+            try targets.write { copy, index throws(StoreError) in
+                let own = contents.listings.isEmpty ? contents : try contents.listings[index].get()
+                try copy.announce(record.origins ?? [], in: own)
+            }
+        }
+    }
+
+    /// Lists the stores and records the result in `memory`.
+    ///
+    /// - Parameter isEmptied: The user has confirmed that the store lost its contents.
+    func list(
+        _ record: ClusterRecord,
+        _ memory: inout BackupMemory,
+        readsSegments: Bool = false,
+        isEmptied: Bool = false
+    ) throws(OperatorError) -> (BackupSeries, BackupSeries.Contents) {
+        let spec = record.accepted.spec.backup
+        let log = LogDirectory(of: directory).stored(of: record, memory)
+        let check = SegmentCheck(known: memory.unreadableSegments, reads: readsSegments)
+        do throws(OperatorError) {
+            let series = try BackupSeries(of: record.cluster, spec)
+            let contents = try storing { () throws(StoreError) in
+                let all = try series.contents(known: memory.known, of: record.uid, checking: check)
+                // One of two stores that was emptied is refilled instead.
+                if !isEmptied, series.secondary == nil {
+                    let place = cluster.writerPlace.description
+                    try memory.fence?.check(in: all, series, place: place)
+                }
+                return withoutDuplicateStore(all, series, &memory)
+            }
+            memory.take(contents, log)
+            memory.survey(contents, of: record)
+            memory.checkKeys(of: spec)
+            return (series, contents)
+        } catch {
+            for index in (memory.stores ?? []).indices {
+                memory.stores?[index].seen.failure = error.description
+            }
+            memory.unusable = "cannot read backup store \(spec.place ?? ""): \(error)"
+            throw error
+        }
+    }
+
+    /// Treats a second store that is really the first as failing, so that nothing prunes it.
+    func withoutDuplicateStore(
+        _ contents: BackupSeries.Contents,
+        _ series: BackupSeries,
+        _ memory: inout BackupMemory
+    ) -> BackupSeries.Contents {
+        guard series.secondary != nil else { return contents }
+        let nonce = String(host.random(), radix: 16) + String(host.random(), radix: 16)
+        // A store that takes no marker takes no backup either, and is reported for that.
+        if let found = try? series.hasDistinctStores(in: contents, nonce: nonce) {
+            memory.areStoresDistinct = found
+        }
+        guard memory.areStoresDistinct == false, let first = contents.listings.first else {
+            return contents
+        }
+        let duplicate = StoreError(
+            .misconfigured,
+            "it is the same store as spec.backup.store (\(series.store.place)), and is not used",
+            remedy: "correct or remove spec.backup.secondary"
+        )
+        return series.merge([first, .failure(duplicate)], lost: contents.lost)
+    }
+
+    /// Keeps this operator's epoch, or takes the next (safety rule 29).
+    func passFence(
+        _ order: Order,
+        of record: ClusterRecord,
+        _ series: BackupSeries,
+        _ contents: BackupSeries.Contents,
+        _ targets: inout WriteSet,
+        _ memory: inout BackupMemory
+    ) throws(OperatorError) -> Fence {
+        let (known, lineage, place) = (
+            memory.fence, record.lineage, cluster.writerPlace.description
+        )
+        return try storing { () throws(StoreError) in
+            guard series.secondary != nil else {
+                return try Fence.pass(
+                    known,
+                    lineage: lineage,
+                    place: place,
+                    contents,
+                    series,
+                    seizes: order.seizes
+                )
+            }
+            let fence = Fence.shared(
+                known,
+                lineage: lineage,
+                place: place,
+                contents,
+                seizes: order.seizes
+            )
+            try memory.claim(fence, in: &targets, series, contents)
+            return fence
+        }
+    }
+}

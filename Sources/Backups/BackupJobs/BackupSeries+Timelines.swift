@@ -1,0 +1,81 @@
+package import Backup
+package import ClusterAPI
+package import Controller
+import Planning
+
+extension BackupSeries {
+    /// The timeline that `latest` refers to; nil if the store has none.
+    ///
+    /// - Parameter uid: This cluster's timelines come first; nil if the cluster is unknown here.
+    /// - Returns: Also what another timeline has that this one lacks.
+    package func timeline(
+        for wanted: ClusterSpec.Restore,
+        in contents: Contents,
+        of uid: String?
+    ) throws(OperatorError) -> (chosen: Timeline?, caveat: String?) {
+        let all = contents.timelines
+        if let name = wanted.timeline {
+            guard let named = all.first(where: { "\($0.id)" == name && $0.isRestorable }) else {
+                throw OperatorError(
+                    .notFound,
+                    "\(place) has no backup of timeline \(name)\(contents.outageNote)",
+                    remedy: "see `etcd-operator backup list \(cluster.argument)`"
+                )
+            }
+            return (named, nil)
+        }
+        let choice = TimelineChoice(uid.map { .cluster($0) } ?? .name, among: all)
+        guard let newest = try timeline(of: choice) else { return (nil, nil) }
+        // A time or revision may lie in an earlier timeline of the same cluster.
+        let own = all.filter { $0.id.uid == newest.id.uid && $0.isRestorable }
+        if let time = wanted.time {
+            return (own.last { $0.began <= time } ?? newest, choice.problem)
+        }
+        if let revision = wanted.revision, newest.backups.isEmpty {
+            let holder = own.last { $0.origin?.firstRevision ?? 0 <= revision }
+            return (holder ?? newest, choice.problem)
+        }
+        return (newest, choice.problem)
+    }
+
+    /// Throws if only a user can choose.
+    func timeline(of choice: TimelineChoice) throws(OperatorError) -> Timeline? {
+        guard case .ambiguous = choice else { return choice.timeline }
+        throw OperatorError(
+            .refused,
+            choice.problem ?? "",
+            at: place,
+            remedy: "name one in spec.restore.from.timeline, or to a command in place of a backup"
+        )
+    }
+
+    /// The error for a timeline that has no backup, and whose first data is out of reach.
+    func noBackup(after origin: TimelineOrigin) -> OperatorError {
+        OperatorError(
+            .notFound,
+            "timeline \(origin.timeline) of \(cluster) (\(origin.summary)) has no backup yet, and "
+                + "\(place) lacks the data that it began with",
+            remedy: "wait for its first backup, repeat that restore with a new ID, or choose older "
+                + "data from `etcd-operator backup list \(cluster.argument)`"
+        )
+    }
+}
+
+extension Inheritance {
+    /// For a cluster that takes the place of all in the store, with the data of one timeline.
+    init(from timeline: TimelineID, in contents: BackupSeries.Contents) {
+        // The manifests of damaged backups are intact.
+        let all = contents.backups + contents.damaged
+        let same = all.filter { $0.uid == timeline.uid && contents.deleted[$0.name] == nil }
+        let timelines = contents.timelines
+        let restores =
+            same.flatMap { $0.restores ?? [] }
+            + timelines.filter { $0.id.uid == timeline.uid }.flatMap(\.restores)
+        self.init(
+            uids: Set(all.map(\.uid)).sorted(),
+            restores: Set(restores).sorted(),
+            revision: (all.map(\.revision) + timelines.map(\.revision)).max() ?? 0
+        )
+        replaces = timelines.map(\.id).lastOfEach
+    }
+}

@@ -1,0 +1,92 @@
+import Backup
+import ClusterAPI
+import Controller
+import DiskIO
+import EtcdProto
+import Machine
+import StateFiles
+import SwiftProtobuf
+
+/// Applies delta log segments to a snapshot file, which it replaces.
+struct Replay {
+    let path: String
+    /// A directory for temporary files, which is removed afterwards.
+    let work: String
+    let disk: any Disk
+    let snapshots: any SnapshotTools
+
+    /// Continues a snapshot with the logs of the timelines that began with its data.
+    ///
+    /// - Parameter revision: The snapshot's.
+    func apply(
+        _ legs: [Route.Leg],
+        after revision: Int64,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        tell: (String) -> Void
+    ) async throws(OperatorError) {
+        var reached = revision
+        for leg in legs {
+            guard reached <= leg.start else {
+                let what = "a timeline began at revision \(leg.start) with data of \(reached)"
+                throw OperatorError(.damaged, what, at: series.place)
+            }
+            // A segment without changes stands for the revisions that the restore skipped.
+            var jump = Delta()
+            (jump.first, jump.last) = (reached + 1, leg.start)
+            try await apply(leg.segments, to: leg.revision, after: jump, series, spec, tell: tell)
+            reached = leg.revision
+        }
+    }
+
+    func apply(
+        _ segments: [DeltaObject],
+        to revision: Int64,
+        after jump: Delta? = nil,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        tell: (String) -> Void
+    ) async throws(OperatorError) {
+        let ring = try spec.keyRing()
+        // There may be more of them than a command line has room for.
+        let folder = work + "/deltas"
+        var size = try onDisk { () throws(DiskError) in
+            try disk.removeAll(work)
+            try disk.createDirectory(work)
+            try disk.createDirectory(folder)
+            return try disk.status(path)?.size ?? 0
+        }
+        func add(_ content: [UInt8], as name: String) throws(OperatorError) {
+            size += Int64(content.count)
+            // This segment, and then another database with all of them.
+            let needed = Int64(content.count) + size
+            try onDisk { () throws(DiskError) in
+                try disk.checkRoom(for: needed, to: "replay the delta log in", folder)
+                try disk.replace("\(folder)/\(name)", with: content)
+            }
+        }
+        if let jump { try add(try jump.encoded(), as: DeltaObject.prefix(startingAt: 0)) }
+        for segment in segments {
+            tell("fetching delta log segments: revision \(segment.last) of \(revision)")
+            let content = try storing { () throws(StoreError) in try series.fetch(segment, ring) }
+            try add(content, as: segment.fileName)
+        }
+        tell("replaying the delta log to revision \(revision)")
+        try await snapshots.rewind(path, folder, to: revision, as: work + "/past.db")
+        try onDisk { () throws(DiskError) in
+            try disk.rename(work + "/past.db", to: path)
+            try disk.removeAll(work)
+            try disk.syncDirectory(path.parent)
+        }
+    }
+}
+
+extension Delta {
+    func encoded() throws(OperatorError) -> [UInt8] {
+        do {
+            return try serializedBytes()
+        } catch {
+            throw OperatorError(.process, "cannot encode a delta log segment: \(error)")
+        }
+    }
+}
