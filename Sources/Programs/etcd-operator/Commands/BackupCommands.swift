@@ -188,7 +188,8 @@ struct BackupList: ParsableCommand {
         abstract: "List a cluster's backups, oldest first.",
         discussion: """
             Lists the full backups in the cluster's backup stores. Gaps and unreadable segments \
-            in the delta log are reported on standard error.
+            in the delta log are reported on standard error. So is the origin of each timeline, \
+            once a restore, a recovery or a promotion has begun one.
 
             EXAMPLES
               # List backups
@@ -227,7 +228,7 @@ struct BackupList: ParsableCommand {
             Terminal.standardError.write(
                 "No backups of \(series.cluster) in \(series.place)\n"
             )
-            return
+            return try reportTimelines(in: contents)
         }
         Terminal.standardOutput.write(output.text(of: shown, asList: true))
         for backup in shown where output.format.isTable {
@@ -235,6 +236,18 @@ struct BackupList: ParsableCommand {
             let end = Timestamp(seconds: since.advanced(by: BackupSeries.grace).seconds)
             Terminal.standardError.write("\(backup.name) is deleted; recoverable until \(end)\n")
         }
+        if output.format.isTable { try reportTimelines(in: contents) }
+    }
+
+    private func reportTimelines(in contents: BackupSeries.Contents) throws {
+        let all = contents.timelines
+        guard all.count > 1 || all.first?.origin?.isRepeatable == true else { return }
+        let choice = TimelineChoice(try scope.uid.map { .cluster($0) } ?? .name, among: all)
+        let lines = all.map { "  \($0)\($0 == choice.timeline ? ": latest" : "")\n" }
+        let problem = choice.problem ?? TimelineChoice(.name, among: all).problem
+        let label = Terminal.standardError.paint("warning:", .yellow)
+        let warning = problem.map { "\(label) \($0)\n" } ?? ""
+        Terminal.standardError.write("\nTimelines:\n" + lines.joined() + warning)
     }
 
     /// Warns of a gap that stops a restore of `latest`, and notes the others.
@@ -284,6 +297,10 @@ struct BackupDescribe: ParsableCommand {
             layout.pair("Cluster", "\(series.cluster)"),
             layout.pair("Cluster ID", backup.clusterID),
             layout.pair("Incarnation", "\(backup.incarnation)"),
+            layout.pair(
+                "Timeline",
+                backup.lineage + (backup.origin.map { " (\($0.summary))" } ?? "")
+            ),
             layout.pair("Time", "\(Timestamp(seconds: backup.time.seconds))"),
             layout.pair("Cause", backup.causeText),
             layout.pair("Revision", "\(backup.revision)"),

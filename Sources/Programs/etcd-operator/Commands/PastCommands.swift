@@ -20,6 +20,7 @@ extension BackupScope {
             try directory()
         )
         warn(of: past.outage)
+        if let caveat = past.caveat { Terminal.standardError.write("warning: \(caveat)\n") }
         return past
     }
 

@@ -74,6 +74,9 @@ struct Restore: AsyncParsableCommand {
         let state = try file.state.open()
         _ = try state.resource(name)
         let directory = state.cluster(name)
+        if let obstacle = try directory.record()?.obstacleToRestore {
+            throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
+        }
         var goal = options.goal
         goal.wanted.id = options.newID()
         if try directory.record()?.hasRestored(goal.wanted.id) == true {
@@ -156,7 +159,7 @@ struct Restore: AsyncParsableCommand {
     private func schedule(
         _ wanted: ClusterSpec.Restore,
         from source: String,
-        _ found: Found?,
+        _ found: PastSnapshot?,
         _ snapshot: RestorePreflight.LocalSnapshot?,
         _ directory: ClusterDirectory,
         beforeEdit: () throws -> Void
@@ -199,6 +202,7 @@ struct Restore: AsyncParsableCommand {
     private func place(_ wanted: ClusterSpec.Restore) -> String {
         if let time = wanted.time { return "\(time)" }
         if let revision = wanted.revision { return "revision \(revision)" }
+        if let timeline = wanted.timeline { return "the end of timeline \(timeline)" }
         if let name = wanted.backup {
             return name == "latest" ? "the latest backup" : "backup \(name)"
         }
@@ -224,23 +228,11 @@ struct Restore: AsyncParsableCommand {
         (wanted.file, wanted.backup) = (saved.file, saved.backup)
     }
 
-    /// What is gone back to, as the store has it.
-    private struct Found {
-        let wanted: ClusterSpec.Restore
-        let backup: Backup
-        /// How to get between two backups; nil where that is not wanted.
-        let target: LogTarget?
-        /// When that was written.
-        var written: String?
-        /// All that there is.
-        let contents: BackupSeries.Contents
-    }
-
     /// Nil for a file, which is there.
     private func find(
         _ goal: PastSnapshot.Moment,
         _ directory: ClusterDirectory
-    ) throws -> Found? {
+    ) throws -> PastSnapshot? {
         if let file = goal.wanted.file {
             do throws(DiskError) {
                 try FileDisk().open(file, .read).close()
@@ -251,47 +243,29 @@ struct Restore: AsyncParsableCommand {
         }
         if goal.wanted.url != nil { return nil }
         let spec = try directory.resource()?.spec.backup ?? ClusterSpec.Backup()
-        let series = try BackupSeries(of: directory.name, spec, with: directory)
-        let uploaded = directory.lastUpload(to: spec)
-        let contents = try storing { () throws(StoreError) in try series.contents() }
-        warn(of: contents.outage)
         let uid = try directory.record()?.uid
-        try series.checkReadable(goal.wanted, in: contents, of: uid)
-        if let backup = contents.backup(goal.wanted.backup ?? "", of: uid) {
-            for (name, problem) in contents.problems.sorted(by: { $0.key < $1.key })
-            where goal.wanted.backup == "latest" && backup.mayPrecede(name) {
-                let label = Terminal.standardError.paint("warning:", .yellow)
-                Terminal.standardError.write("\(label) skipping backup \(name): \(problem)\n")
-            }
-            let wanted = try goal.restore(from: backup.revision)
-            let target = try LogTarget(
-                wanted,
-                near: backup,
-                in: contents,
-                series,
-                spec,
-                uploaded: uploaded,
-                known: { directory.logTime(of: $0, in: contents) }
-            )
-            if !options.allowOldUsers { try target?.checkUsers(series, spec) }
-            return Found(
-                wanted: wanted,
-                backup: target?.base ?? backup,
-                target: target,
-                written: options.plan ? try target?.written(series, spec) : nil,
-                contents: contents
+        let past = try PastSnapshot(at: goal, of: directory.name, spec, uid: uid, directory)
+        warn(of: past.outage)
+        let label = Terminal.standardError.paint("warning:", .yellow)
+        if let caveat = past.caveat { Terminal.standardError.write("\(label) \(caveat)\n") }
+        if let problem = past.contents.problems[past.backup.name] {
+            throw CommandFailure(
+                .notFound,
+                "backup \(past.backup.name) cannot be used: \(problem)",
+                remedy: "see `etcd-operator backup list \(directory.name.argument)`"
             )
         }
-        throw CommandFailure(
-            .notFound,
-            "\(series.place) has no backup \(goal.wanted.backup ?? "") of \(directory.name)",
-            remedy: "see `etcd-operator backup list \(directory.name.argument)`"
-        )
+        for (name, problem) in past.contents.problems.sorted(by: { $0.key < $1.key })
+        where goal.wanted.backup == "latest" && past.backup.mayPrecede(name) {
+            Terminal.standardError.write("\(label) skipping backup \(name): \(problem)\n")
+        }
+        if !options.allowOldUsers { try past.checkUsers() }
+        return past
     }
 
     private func explain(
         _ source: String,
-        _ found: Found?,
+        _ found: PastSnapshot?,
         _ facts: SnapshotFacts?,
         _ directory: ClusterDirectory
     ) throws {
@@ -301,13 +275,17 @@ struct Restore: AsyncParsableCommand {
         if let found {
             let backup = found.backup
             let time = Timestamp(seconds: backup.time.seconds)
-            if let target = found.target {
-                lines += explain(target, found.written, layout)
+            if found.point.timeline != backup.timeline {
+                lines.append(layout.pair("Restore to", found.source))
+            } else if let target = found.target {
+                lines += explain(target, try target.written(found.series, found.spec), layout)
             } else {
                 lines.append(layout.pair("Restore to", "\(backup.name), taken at \(time)"))
                 lines.append(layout.pair("Revision", "\(backup.revision)"))
             }
-            lines.append(layout.pair("Restorable", found.contents.reach(of: backup.lineage)))
+            lines.append(
+                layout.pair("Restorable", found.contents.reach(of: "\(found.point.timeline)"))
+            )
             if backup.incarnation == status?.incarnation, let now = status?.revision {
                 let what = "all later writes (kept for --undo); the current revision is \(now)"
                 lines.append(layout.pair("Reverts", what))

@@ -66,6 +66,9 @@ struct PluginRestore: AsyncParsableCommand {
     func run() async throws {
         let source = try options.fromFile.map(Self.open)
         let served = try ServedCluster(words, kubectl)
+        if let obstacle = try served.record()?.obstacleToRestore {
+            throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
+        }
         let shell = WorkPodShell(cluster: served)
         if source == nil, options.fromUrl == nil, !options.undo { try served.checkHasStore() }
         if options.onlyPrefix != nil {
@@ -141,7 +144,10 @@ struct PluginRestore: AsyncParsableCommand {
             .map(Dictionary(uniqueKeysWithValues: keys.map { ($0, object[$0]) }))
         }
         var restore = complete(request, ["id", "to", "allowOldUsers"])
-        restore["from"] = complete(request["from"], ["backup", "cluster", "file", "url"])
+        restore["from"] = complete(
+            request["from"],
+            ["backup", "cluster", "timeline", "file", "url"]
+        )
         if !request["to"].isNull { restore["to"] = complete(request["to"], ["time", "revision"]) }
         let outcome = "scheduled for restore \(source(of: request))"
         try served.patch(spec: ["restore": restore], dryRun: dryRun, outcome: outcome)
@@ -153,6 +159,7 @@ struct PluginRestore: AsyncParsableCommand {
         if options.undo { return "from the data that its last restore replaced" }
         if let file = options.fromFile { return "from \(file == "-" ? "standard input" : file)" }
         if options.fromUrl != nil { return "from the URL" }
+        if let timeline = options.goal.wanted.timeline { return "from timeline \(timeline)" }
         return options.to == "latest" ? "from the latest backup" : "from backup \(options.to)"
     }
 

@@ -4,7 +4,8 @@ import ClusterAPI
 extension Backup: Printable {
     static func headings(wide: Bool) -> [String] {
         let basic = ["NAME", "TIME", "REVISION", "SIZE", "CAUSE"]
-        return wide ? basic + ["SNAPSHOT", "INCARNATION", "HASHKV", "CONFIRMED BY", "KEY"] : basic
+        let more = wide ? ["SNAPSHOT", "INCARNATION", "HASHKV", "CONFIRMED BY", "KEY"] : []
+        return basic + more + ["TIMELINE"]
     }
 
     func cells(wide: Bool) -> [String] {
@@ -12,10 +13,10 @@ extension Backup: Printable {
             name, Timestamp(seconds: time.seconds).description, "\(revision)",
             Quantity(bytes: object.size).rounded.replacing(" ", with: ""), causeText,
         ]
-        guard wide else { return basic }
+        guard wide else { return basic + [lineage] }
         return basic + [
             Quantity(bytes: snapshot.size).rounded.replacing(" ", with: ""), "\(incarnation)",
-            "\(hash)", confirmedBy ?? "", keyID ?? "",
+            "\(hash)", confirmedBy ?? "", keyID ?? "", lineage,
         ]
     }
 

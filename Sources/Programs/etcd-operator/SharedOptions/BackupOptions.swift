@@ -21,8 +21,8 @@ struct MomentArgument: ExpressibleByArgument {
 
 let momentHelp = ArgumentHelp(
     """
-    A backup name, or latest. With spec.backup.continuous, also a revision, an RFC 3339 time, or \
-    NAME+N (N revisions after backup NAME).
+    A backup, a timeline, or latest. With spec.backup.continuous, also a revision, an RFC 3339 \
+    time, or NAME+N (N revisions after backup NAME).
     """,
     valueName: "point-in-time"
 )

@@ -7,7 +7,7 @@ import SystemClock
 struct RestoreOptions: ParsableArguments {
     @Option(
         help: """
-            A backup name from `backup list`, or latest for the most recent saved state. With \
+            A backup or timeline from `backup list`, or latest for the newest saved state. With \
             spec.backup.continuous, also NAME+N (N revisions after backup NAME).
             """
     )
