@@ -2,7 +2,7 @@ import Foundation
 import TestKit
 import Testing
 
-/// The world of sites finds only the known faults in the real operator, and each injected bug.
+/// The world of sites finds no fault in the real operator, and finds each injected bug.
 @Suite(.serialized) struct SiteWorldTests {
     /// `SITE_SEEDS=n` runs so many.
     @Test func `a fixed batch of seeds reaches every operation and breaks no rule`() async throws {
@@ -10,7 +10,7 @@ import Testing
         let summary = try await expectNoViolation(["--first", "1", "--seeds", count])
         guard summary.seeds >= 16 else { return }
         #expect(summary.occasions["promotionChecked"] != nil)
-        for (counter, reached) in summary.occasions where !counter.hasPrefix("known") {
+        for (counter, reached) in summary.occasions {
             #expect(reached > 0, "\(counter)")
         }
     }

@@ -28,6 +28,9 @@ private struct SimulatedJobClient: JobClient {
     }
 
     func readSnapshot(_ receive: ([UInt8], Int64) async -> Bool) async throws(MemberError) {
+        if let until = world.site?.delaysBackupsUntil, until > world.stage.now {
+            await world.sleep(until - world.stage.now)
+        }
         // The probe before it was a linearizable read.
         let replica = try await current()
         world.site?.world.history.observe(replica)

@@ -33,6 +33,9 @@ package struct SimulatedSnapshot {
             fatalError("a verified delta log segment cannot be decoded")
         }
         let reached = story.revision
+        if delta.events.isEmpty, delta.moments.isEmpty, delta.last > reached {
+            return SimulatedSnapshot(commands + [.begin(revision: min(delta.last, limit))])
+        }
         let changes = delta.events.filter {
             $0.kv.modRevision > reached && $0.kv.modRevision <= limit
         }

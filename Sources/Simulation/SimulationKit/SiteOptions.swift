@@ -8,6 +8,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     /// A promoted standby writes its backups to its source's store, under the same name.
     package var sharesStore = false
     package var hasAuthentication = false
+    package var isEncrypted = false
     /// The members' minor version of etcd 3.
     package var minor = 5
     package var bug: SiteBug?
@@ -17,6 +18,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
         if hasSecondStore { parts.append("two stores") }
         if hasStandby { parts.append(sharesStore ? "a standby on the same store" : "a standby") }
         if hasAuthentication { parts.append("authentication") }
+        if isEncrypted { parts.append("encryption") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -55,9 +57,12 @@ extension Options {
         sites.sharesStore = generator.chance(0.5)
         sites.hasAuthentication = generator.chance(0.6)
         sites.minor = generator.within(5...7)
+        sites.isEncrypted = generator.chance(0.3)
         faults = FaultRates()
         for fault in Fault.ofSites {
-            let isOn = generator.chance([.failover, .users, .rewind].contains(fault) ? 0.7 : 0.4)
+            let isOn = generator.chance(
+                [.failover, .splitBrain, .users, .rewind, .earlyLoss].contains(fault) ? 0.7 : 0.4
+            )
             let interval = generator.pick([40_000, 120_000, 300_000])
             if isOn { faults[fault] = interval }
         }

@@ -1,7 +1,7 @@
 import SimulationKit
 
 /// What one cluster ID has held at each revision.
-final class Timeline {
+final class TrueTimeline {
     enum Origin {
         case empty
         /// Its first data is in no backup store.
@@ -11,16 +11,25 @@ final class Timeline {
     }
 
     let clusterID: UInt64
+    /// Its directory in the stores.
+    let lineage: String
     let origin: Origin
     /// The timeline whose place it took.
-    let previous: Timeline?
+    let previous: TrueTimeline?
     let beganAt: Int
     private(set) var story = Replica.Story()
     private var position = 0
     /// The hash of the keys and values at each revision, and when that was first applied.
     private(set) var states: [(revision: Int64, hash: UInt32, at: Int)] = []
 
-    init(_ replica: Replica, _ origin: Origin, after previous: Timeline?, at now: Int) {
+    init(
+        _ replica: Replica,
+        _ lineage: String,
+        _ origin: Origin,
+        after previous: TrueTimeline?,
+        at now: Int
+    ) {
+        self.lineage = lineage
         (clusterID, self.origin, self.previous, beganAt) = (
             replica.clusterID, origin, previous, now
         )
@@ -39,6 +48,9 @@ final class Timeline {
         }
     }
 
+    /// This timeline, and then those before it.
+    var line: [TrueTimeline] { Array(sequence(first: self, next: \.previous)) }
+
     func hash(at revision: Int64) -> UInt32? { states.first { $0.revision == revision }?.hash }
 
     /// The last revision as of a time; nil before the first.
@@ -54,7 +66,7 @@ final class Timeline {
 /// The timelines of all sites.
 final class History {
     private unowned let stage: Stage
-    var timelines: [UInt64: Timeline] = [:]
+    var timelines: [UInt64: TrueTimeline] = [:]
 
     init(_ stage: Stage) { self.stage = stage }
 

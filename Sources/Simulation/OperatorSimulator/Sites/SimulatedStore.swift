@@ -16,6 +16,8 @@ final class Bucket {
     var objects: [String: Object] = [:]
     /// The end of the last outage, in microseconds. It may lie ahead.
     var downUntil = -1
+    /// When it last lost a segment.
+    var lostSegmentAt: Int?
     /// The manifests of full backups, by object name.
     private(set) var manifests: [String: Backup] = [:]
 
@@ -49,11 +51,29 @@ final class Bucket {
     func reach(of clusterID: UInt64, asOf time: Int) -> Int64? {
         let full = backups(of: clusterID, asOf: time).max { $0.revision < $1.revision }
         guard let full else { return nil }
-        let segments = objects.filter { $0.value.storedAt <= time }.keys
-            .compactMap { DeltaObject(name: $0, size: 0) }.filter { $0.lineage == full.lineage }
-        return segments.sorted { $0.first < $1.first }.reduce(full.revision) { reached, segment in
+        return reach(of: full.lineage, from: full.revision, asOf: time)
+    }
+
+    func reach(of lineage: String, from revision: Int64, asOf time: Int) -> Int64 {
+        segments(of: lineage, asOf: time).reduce(revision) { reached, segment in
             segment.first <= reached + 1 ? max(reached, segment.last) : reached
         }
+    }
+
+    /// The last revision of a timeline that was stored by a time, even beyond a gap.
+    func lastSaved(of timeline: TrueTimeline, asOf time: Int) -> Int64? {
+        let fulls = backups(of: timeline.clusterID, asOf: time).map(\.revision)
+        return (fulls + segments(of: timeline.lineage, asOf: time).map(\.last)).max()
+    }
+
+    func hasOrigin(of timeline: TrueTimeline, asOf time: Int) -> Bool {
+        objects["default/world/timelines/\(timeline.lineage)"]?.storedAt ?? .max <= time
+    }
+
+    func segments(of lineage: String, asOf time: Int) -> [DeltaObject] {
+        let names = objects.filter { $0.value.storedAt <= time && $0.key.contains(lineage) }.keys
+        let found = names.compactMap { DeltaObject(name: $0, size: 0) }
+        return found.filter { $0.lineage == lineage }.sorted { $0.fileName < $1.fileName }
     }
 }
 

@@ -25,9 +25,15 @@ extension Site {
             return "authentication is \(state.isEnabled ? "on" : "off")"
         }
         let allowed = Set(spec.users.keys).union([Account.rootName, Account.operatorName])
+            .union(inheritedUsers.subtracting(readyUsers))
         if let name = Set(state.users.keys).subtracting(allowed).min() {
             return "user \(name) exists, and is not declared"
         }
+        let kept = inheritedUsers.subtracting(declaredUsers).intersection(SiteWorld.userNames)
+        if let name = kept.subtracting(state.users.keys).min() {
+            return "the promotion deleted user \(name)"
+        }
+        if !kept.isEmpty { stage.count(.userKept) }
         return spec.users.keys.sorted().lazy.compactMap { self.difference(of: $0, in: state) }.first
     }
 

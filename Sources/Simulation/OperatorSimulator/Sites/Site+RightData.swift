@@ -6,7 +6,7 @@ import SimulationKit
 /// of its own line.
 extension Site {
     /// Checks the data of a cluster that starts for the first time, and returns where it is from.
-    func checkRebuilt(_ data: Replica.Story) -> Timeline.Origin {
+    func checkRebuilt(_ data: Replica.Story) -> TrueTimeline.Origin {
         // `OperatorChecker` judges a survivor's data in the world of one operator.
         guard let restore = machine.record?.restores?.last, checked.insert(restore.id).inserted
         else { return .survivor }
@@ -20,47 +20,79 @@ extension Site {
                     "restore \(restore.id) lacks the data of revision \(request.revision)"
                 )
             }
-        } else if restore.id == ClusterRecord.promotionID, let source, let store = spec.follows {
+        } else if restore.id == ClusterRecord.promotionID, let source, let stores = spec.follows {
             stage.count(.promotionChecked)
-            checkNewest(
+            inheritedUsers = Set(data.auth.users.keys)
+            let caveat = restore.source.contains("(")
+            if caveat { stage.count(.promotionWarned) }
+            checkPromoted(
                 data,
-                of: source.timeline,
-                in: [world.bucket(store)],
+                from: source,
+                stores.map(world.bucket),
                 asOf: asked,
-                restore.id
+                hasCaveat: caveat
             )
+        } else if RestoreOrigin(id: restore.id) == .requested {
+            report(SiteChecker.data, "the source's restore \(restore.id) ran again")
         } else {
             stage.count(.dataLossChecked)
-            checkNewest(data, of: timeline, in: buckets, asOf: asked, restore.id)
+            checkRecovered(data, asOf: asked, restore.id)
         }
         return .store
     }
 
-    private func checkNewest(
-        _ data: Replica.Story,
-        of current: Timeline?,
-        in stores: [Bucket],
-        asOf time: Int,
-        _ id: String
-    ) {
-        let line = current.map { Array(sequence(first: $0, next: \.previous)) } ?? []
+    /// A timeline that a restore or promotion began is never given up for the one before.
+    private func checkRecovered(_ data: Replica.Story, asOf time: Int, _ id: String) {
         // The status says that a store was out of reach, and that newer data may be there.
-        if stores.contains(where: { $0.downUntil > time - 60_000_000 }) {
-            if line.contains(where: { $0.held(data) }) { return }
-            return report(SiteChecker.data, "\(id) brought data that this cluster never held")
-        }
-        for timeline in line {
-            let saved = stores.compactMap { $0.reach(of: timeline.clusterID, asOf: time) }.max()
-            if timeline.held(data, since: saved ?? 0) { return }
-            if let saved {
-                let text = "\(id) brought revision \(data.revision), although \(saved) was saved"
-                return report(SiteChecker.data, text)
+        let hadOutage = buckets.contains { $0.downUntil > time - 60_000_000 }
+        for timeline in timeline?.line ?? [] {
+            var saved = buckets.compactMap { $0.reach(of: timeline.clusterID, asOf: time) }.max()
+            if saved == nil, timeline.origin == .store, let first = timeline.states.first?.revision
+            {
+                saved = buckets.map { $0.reach(of: timeline.lineage, from: first, asOf: time) }
+                    .max()
+                stage.count(.originRepeated)
             }
-            if timeline.origin == .store {
-                return world.meet(.knownRestoreUndone, "\(id) brought revision \(data.revision)")
-            }
+            if timeline.held(data, since: hadOutage ? 0 : saved ?? 0) { return }
+            guard let saved, !hadOutage || timeline.origin == .store else { continue }
+            let text = "\(id) brought revision \(data.revision), although \(saved) was saved"
+            return report(SiteChecker.data, text)
         }
         report(SiteChecker.data, "\(id) brought data that this cluster never held")
+    }
+
+    /// Without a caveat, a promotion has all that the source had uploaded.
+    private func checkPromoted(
+        _ data: Replica.Story,
+        from source: Site,
+        _ stores: [Bucket],
+        asOf time: Int,
+        hasCaveat: Bool
+    ) {
+        for timeline in source.timeline?.line ?? [] {
+            let saved = stores.compactMap { $0.lastSaved(of: timeline, asOf: time) }.max()
+            if timeline.held(data, since: hasCaveat ? 0 : saved ?? 0) { return }
+            let isKnown =
+                timeline.origin == .store
+                && stores.contains { $0.hasOrigin(of: timeline, asOf: time) }
+            if !hasCaveat, saved != nil || isKnown { break }
+        }
+        // Until the source has saved a change since, a rival looks like its rightful successor.
+        for rival in world.sites where rival.isRival && !rival.spec.startsEmpty {
+            guard let own = rival.timeline, own.line.contains(where: { $0.held(data) }) else {
+                continue
+            }
+            if hasCaveat || !source.hasSavedChange(since: own.beganAt, asOf: time) { return }
+        }
+        let text = "the promotion brought revision \(data.revision), and did not say what it lacks"
+        report(SiteChecker.data, text)
+    }
+
+    func hasSavedChange(since start: Int, asOf time: Int) -> Bool {
+        guard let timeline, let saved = buckets[0].lastSaved(of: timeline, asOf: time) else {
+            return false
+        }
+        return saved > timeline.revision(asOf: start) ?? 0
     }
 
     /// A rewind is about to write.

@@ -8,7 +8,7 @@ extension Site {
         let text: String
         /// How long it may last, in seconds.
         let bound: Int
-        var known: Occasion?
+
     }
 
     func checkStatus() {
@@ -19,28 +19,23 @@ extension Site {
             let since = untrueSince[untruth.text] ?? stage.now
             untrueSince[untruth.text] = since
             guard stage.now - since > untruth.bound * 1_000_000 else { continue }
-            let text = "for \(untruth.bound)s, \(untruth.text)"
-            if let known = untruth.known {
-                world.meet(known, text)
-            } else {
-                report(SiteChecker.status, text)
-            }
+            report(SiteChecker.status, "for \(untruth.bound)s, \(untruth.text)")
         }
     }
 
     private var untruths: [Untruth] {
         guard let status = machine.status else { return [] }
         var found: [Untruth] = []
-        if status.condition(.ready)?.status == .true {
-            if let standby = status.standby {
-                found += untruths(ofStandbyAt: standby.revision ?? 0)
-            } else if leader == nil {
-                found.append(Untruth(text: "the cluster was Ready without a quorum", bound: 30))
-            }
+        let isReady = status.condition(.ready)?.status == .true
+        if let standby = status.standby {
+            found += untruths(of: standby, isReady: isReady)
+        } else if isReady, leader == nil {
+            found.append(Untruth(text: "the cluster was Ready without a quorum", bound: 30))
         }
         if status.condition(.backupHealthy)?.status == .true { found += backupUntruths }
         guard let leader else { return found }
         for user in userResources where user.status?.conditions.first?.status == .true {
+            readyUsers.insert(user.name)
             guard spec.users[user.name] != nil, stage.now - editedAt > 10_000_000,
                 let difference = difference(of: user.name, in: leader.story.auth)
             else { continue }
@@ -49,20 +44,29 @@ extension Site {
         return found
     }
 
-    /// A standby is Ready up to a lag of five minutes.
-    private func untruths(ofStandbyAt revision: Int64) -> [Untruth] {
-        guard let store = spec.follows, let followed = source?.timeline,
-            let saved = world.bucket(store).reach(
-                of: followed.clusterID,
-                asOf: stage.now - 300_000_000
-            ),
-            revision < saved
+    /// A standby had everything in the store when it says so, and is Ready for five minutes more.
+    private func untruths(of standby: StandbyStatus, isReady: Bool) -> [Untruth] {
+        guard let synced = standby.synced.map(SiteWorld.micros) else {
+            return isReady ? [Untruth(text: "the standby was Ready without data", bound: 0)] : []
+        }
+        if isReady, stage.now - synced > 300_000_000 {
+            return [Untruth(text: "the standby was Ready five minutes behind", bound: 30)]
+        }
+        guard let source, let line = source.timeline?.line,
+            let store = spec.follows?.map(world.bucket).first(where: { $0.downUntil < synced })
         else { return [] }
+        guard let own = line.firstIndex(where: { $0.lineage == standby.timeline }) else {
+            let rival = world.history.timelines.values.first { $0.lineage == standby.timeline }
+            let isWrong =
+                rival?.origin == .empty
+                || source.hasSavedChange(since: rival?.beganAt ?? 0, asOf: synced)
+            return isReady && isWrong
+                ? [Untruth(text: "the standby was Ready with a rival's data", bound: 60)] : []
+        }
+        let saved = line[...own].lazy.compactMap { store.lastSaved(of: $0, asOf: synced) }.first
+        guard let saved, standby.revision ?? 0 < saved else { return [] }
         return [
-            Untruth(
-                text: "the standby was Ready without what was saved five minutes before",
-                bound: 60
-            )
+            Untruth(text: "the standby claimed to have all, but lacked revision \(saved)", bound: 0)
         ]
     }
 
@@ -71,11 +75,13 @@ extension Site {
         let reaches = buckets.map { $0.reach(of: timeline.clusterID, asOf: stage.now) }
         if reaches.contains(nil) {
             let text = "BackupHealthy was True while a store had no backup of the current data"
-            return [Untruth(text: text, bound: 180, known: .knownHealthyWithoutBackup)]
+            return [Untruth(text: text, bound: 15)]
         }
         // The condition tolerates a log that is a minute and three flushes behind, and one late
         // scheduled backup.
-        let tolerated = (spec.isContinuous ? 90 : 480) * 1_000_000
+        // A lost segment is found with the next full backup.
+        let isLogWhole = spec.isContinuous && buckets.allSatisfy { $0.lostSegmentAt == nil }
+        let tolerated = (isLogWhole ? 90 : 480) * 1_000_000
         guard let written = timeline.revision(asOf: stage.now - tolerated),
             reaches.allSatisfy({ $0 ?? 0 < written })
         else { return [] }

@@ -20,7 +20,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var spec: SiteSpec { didSet { declare(since: oldValue) } }
 
     /// The newest cluster that has run here.
-    var timeline: Timeline?
+    var timeline: TrueTimeline?
     /// The data that each seed was built from, by cluster ID.
     var seeds: [UInt64: Replica.Story] = [:]
     /// The spec asked for authentication when the last seed took over.
@@ -32,6 +32,18 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// Since when each claim of the status has been untrue.
     var untrueSince: [String: Int] = [:]
     var hasLostMember = false
+    /// Its next restore or promotion is followed by the loss of all data.
+    var isDoomed = false
+    /// Until then, a full backup waits for its snapshot.
+    var delaysBackupsUntil = 0
+    /// It has the primary's name, gets some writes, and is about to be deleted.
+    var isRival = false
+    /// The source's restore, which its user declares here too after the promotion.
+    var spentRestore: SiteSpec.Request?
+    /// The users in the promoted data; and those that have been declared here, or seen Ready.
+    var inheritedUsers: Set<String> = []
+    var declaredUsers: Set<String> = []
+    var readyUsers: Set<String> = []
     var lastUsers = FileMemo<[UserResource]>()
 
     init(
@@ -47,6 +59,12 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         self.source = source
         self.world = world
         machine.site = self
+        do throws(DiskError) {
+            let key = String(repeating: "A", count: 43) + "="
+            try machine.disk.replace(SiteSpec.keyFile, with: Array(key.utf8))
+        } catch {
+            fatalError("cannot write a simulated key: \(error)")
+        }
         declare(since: nil)
     }
 
@@ -65,6 +83,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
 
     private func declare(since old: SiteSpec?) {
         editedAt = stage.now
+        declaredUsers.formUnion(spec.users.keys)
         if spec.text != old?.text { machine.declare(spec.text) }
         for user in Set(spec.users.keys).union((old?.users ?? [:]).keys).sorted() {
             let text = spec.users[user]?.text(name: user)
@@ -122,15 +141,23 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             let versions = "3.\(process.minor) in a cluster of 3.\(known.story.version)"
             return report(SiteChecker.versions, "\(process.name) started as \(versions)")
         }
-        var origin = Timeline.Origin.empty
+        var origin = TrueTimeline.Origin.empty
         if let data = seeds[replica.clusterID] {
             origin = checkRebuilt(data)
             checkAuthentication(ofRebuilt: replica)
         } else if timeline != nil || source != nil {
             report(SiteChecker.data, "an empty cluster took the place of one with data")
         }
-        timeline = Timeline(replica, origin, after: timeline ?? source?.timeline, at: stage.now)
+        let lineage = machine.record?.lineage ?? ""
+        timeline = TrueTimeline(
+            replica,
+            lineage,
+            origin,
+            after: timeline ?? source?.timeline,
+            at: stage.now
+        )
         world.history.timelines[replica.clusterID] = timeline
+        if origin == .store, isDoomed { loseDataSoon() }
     }
 
     func report(_ checker: String, _ text: String) {

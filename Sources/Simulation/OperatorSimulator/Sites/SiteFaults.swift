@@ -14,6 +14,9 @@ extension SiteWorld {
     func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
         let site = generator.pick(living)
         let machine = site.machine
+        if primary.isDestroyed, ![.operatorKill, .operatorCrash, .storeOutage].contains(fault) {
+            return false
+        }
         switch fault {
         case .operatorKill: machine.operatorDies("by SIGKILL")
         case .operatorCrash: machine.run?.changesLeft = generator.below(20)
@@ -31,19 +34,45 @@ extension SiteWorld {
                 stage.now + generator.within(5...200) * 1_000_000
             )
             machine.note(.fault, "\(bucket.path) is down until \(bucket.downUntil / 1_000_000)s")
-        case .failover: return failOver(&generator)
+        case .failover, .splitBrain, .recreation: return failOver(fault, &generator)
+        case .earlyLoss: site.isDoomed = true
+        case .lostSegment: return primary.loseSegment(&generator)
         case .userDrift: return primary.changeUserByHand(&generator)
         default: return primary.edit(fault, &generator)
         }
         return true
     }
 
-    private func failOver(_ generator: inout Generator) -> Bool {
-        guard let standby, standby.machine.status?.standby?.revision != nil, sites.count < 4 else {
-            return false
+    private func failOver(_ fault: Fault, _ generator: inout Generator) -> Bool {
+        guard let standby, standby.machine.status?.standby?.revision != nil, sites.count < 5,
+            rival == nil
+        else { return false }
+        let old = primary
+        let crash = generator.chance(0.5) ? generator.below(30) : nil
+        let outage = generator.chance(0.2) ? generator.below(8_000_000) : nil
+        let promote = { standby.promote(crashingAfter: crash, losingPowerIn: outage) }
+        let delay = generator.within(20...200) * 1_000_000
+        switch fault {
+        case .splitBrain:
+            let rival = generator.pick([old, standby])
+            rival.machine.note(.fault, "it becomes a rival")
+            rival.isRival = true
+            promote()
+            stage.plan(in: delay) { rival.destroy() }
+        case .recreation:
+            old.destroy()
+            var spec = old.spec
+            (spec.follows, spec.restore, spec.users, spec.startsEmpty) = (nil, nil, [:], true)
+            let rival = addSite(spec)
+            rival.isRival = true
+            stage.plan(in: delay) {
+                rival.destroy()
+                promote()
+            }
+        default:
+            old.destroy()
+            promote()
         }
-        primary.destroy()
-        standby.spec.promotes = true
         return true
     }
 }
@@ -54,9 +83,60 @@ extension Site {
         timeline.map { buckets[0].backups(of: $0.clusterID, asOf: stage.now) } ?? []
     }
 
+    fileprivate func promote(crashingAfter changes: Int?, losingPowerIn delay: Int?) {
+        // The source's restore counts as run if the standby has read a backup that says so.
+        if let source, let request = source.spec.restore,
+            let synced = machine.status?.standby?.synced,
+            let timeline = source.timeline, machine.status?.standby?.timeline == timeline.lineage
+        {
+            let known = source.buckets[0].backups(
+                of: timeline.clusterID,
+                asOf: SiteWorld.micros(synced)
+            )
+            if known.contains(where: { $0.restores?.contains(request.id) == true }) {
+                spentRestore = request
+            }
+        }
+        spec.promotes = true
+        machine.run?.changesLeft = changes
+        guard let delay else { return }
+        stage.plan(in: delay) { [self] in if !isDestroyed { machine.losePower() } }
+    }
+
+    /// Strikes before or just after the new timeline's first backup. A store that has lost some of
+    /// the timeline's first data leaves the decision to a user.
+    func loseDataSoon() {
+        isDoomed = false
+        let stores = buckets + (spec.follows ?? []).map(world.bucket)
+        guard !stores.contains(where: { $0.lostSegmentAt != nil }) else { return }
+        // Backups stay away meanwhile, as they do for a large database.
+        let delay = stage.generator.within(0...40_000_000)
+        if stage.generator.chance(0.7) { delaysBackupsUntil = stage.now + delay + 1_000_000 }
+        stage.plan(in: delay) { [self] in
+            guard !isDestroyed, canDecryptAll, let record = machine.record else { return }
+            wipe(record.members)
+        }
+    }
+
+    /// Removing the key makes the earlier backups useless, as the manual says.
+    private var canDecryptAll: Bool { spec.isEncrypted == world.options.isEncrypted }
+
+    fileprivate func loseSegment(_ generator: inout Generator) -> Bool {
+        let bucket = generator.pick(buckets)
+        guard leader != nil, !backups.isEmpty,
+            spec.restore.map({ checked.contains($0.id) }) ?? true,
+            let timeline, let last = bucket.segments(of: timeline.lineage, asOf: stage.now).last
+        else { return false }
+        machine.note(.fault, "\(bucket.path) loses revisions \(last.first) to \(last.last)")
+        bucket.objects["default/world/\(last.path)"] = nil
+        bucket.lostSegmentAt = stage.now
+        return true
+    }
+
     /// Wipes one member, a majority or all. Without a backup, that could rightly end the cluster.
     fileprivate func loseData(ofAll: Bool, _ generator: inout Generator) -> Bool {
         guard let record = machine.record, machine.status?.backup?.last != nil else { return false }
+        guard canDecryptAll || backups.last.map({ $0.keyID == nil }) == true else { return false }
         var count = record.members.count
         if !ofAll {
             count = generator.within(1...max(1, count - 1))
@@ -64,7 +144,12 @@ extension Site {
             if hasLostMember { return false }
             hasLostMember = true
         }
-        for member in record.members.prefix(count) {
+        wipe(Array(record.members.prefix(count)))
+        return true
+    }
+
+    private func wipe(_ members: [ClusterRecord.Member]) {
+        for member in members {
             let data = "\(machine.membersFolder)/\(member.name)/data"
             machine.note(.fault, "\(member.name) loses its data")
             if let process = machine.process(using: data) { machine.end(process, .signal(9)) }
@@ -74,7 +159,6 @@ extension Site {
                 fatalError("cannot wipe a simulated directory: \(error)")
             }
         }
-        return true
     }
 
     fileprivate func changeUserByHand(_ generator: inout Generator) -> Bool {
@@ -94,6 +178,12 @@ extension Site {
         case .edit: spec.replicas = spec.replicas == 1 ? 3 : 1
         case .settings: spec.restarts += 1
         case .authentication: spec.hasAuthentication.toggle()
+        case .decryption:
+            guard spec.isEncrypted, leader != nil, !backups.isEmpty,
+                !spec.users.keys.contains(where: isRewinding),
+                spec.restore.map({ checked.contains($0.id) }) ?? true
+            else { return false }
+            spec.isEncrypted = false
         case .secondStore:
             // The second store may have the only backup.
             if spec.stores.count == 2, backups.isEmpty { return false }
@@ -133,7 +223,7 @@ extension Site {
 
     /// Names the newest backup, or a revision in the delta log after it.
     private func request(_ prefix: String, _ generator: inout Generator) -> SiteSpec.Request? {
-        guard let timeline, let backup = backups.last,
+        guard let timeline, let backup = backups.last, spec.isEncrypted || backup.keyID == nil,
             let reach = buckets[0].reach(of: timeline.clusterID, asOf: stage.now)
         else { return nil }
         let isByName = reach == backup.revision || generator.chance(0.4)

@@ -41,6 +41,7 @@ package final class SiteSimulation {
             hasAuthentication: options.sites.hasAuthentication,
             stores: ["/stores/first"] + (options.sites.hasSecondStore ? [SiteSpec.secondStore] : [])
         )
+        spec.isEncrypted = options.sites.isEncrypted
         spec.users["ann"] = SiteSpec.User()
         world.addSite(spec)
         write()
@@ -61,7 +62,7 @@ package final class SiteSimulation {
         return report
     }
 
-    private var hasEnded: Bool { !stage.violations.isEmpty || world.hasMetKnownFault }
+    private var hasEnded: Bool { !stage.violations.isEmpty }
 
     /// Runs until the condition holds, which is tested every five seconds.
     private func run(for seconds: Int, until condition: () -> Bool = { false }) {
@@ -78,7 +79,8 @@ package final class SiteSimulation {
     private func write() {
         stage.plan(in: clients.within(500_000...12_000_000)) { [unowned self] in
             defer { write() }
-            let (site, user) = (world.primary, clients.pick(SiteWorld.userNames))
+            let rival = clients.chance(0.3) ? world.rival : nil
+            let (site, user) = (rival ?? world.primary, clients.pick(SiteWorld.userNames))
             guard let leader = site.leader, !site.isRewinding(user) else { return }
             writes += 1
             let key = "/\(user)/\(clients.below(4))"
@@ -100,12 +102,9 @@ package final class SiteSimulation {
                 site.checkStatus()
                 site.machine.startOperator()
                 site.withdrawFailedRestore()
+                site.followAdvice()
             }
-            // A new standby would follow a destroyed primary until its successor has a backup.
-            let primary = world.primary
-            if options.sites.hasStandby, world.standby == nil, let timeline = primary.timeline,
-                primary.buckets[0].reach(of: timeline.clusterID, asOf: stage.now) != nil
-            {
+            if options.sites.hasStandby, world.standby == nil, world.primary.timeline != nil {
                 world.addStandby()
             }
             supervise()
@@ -113,7 +112,9 @@ package final class SiteSimulation {
     }
 
     private func checkConvergence() {
-        run(for: Self.timeToConverge) { world.living.allSatisfy { $0.unsettled == nil } }
+        run(for: Self.timeToConverge) {
+            world.rival == nil && world.living.allSatisfy { $0.unsettled == nil }
+        }
         for site in world.living where !hasEnded {
             guard let why = site.unsettled else { continue }
             let status = site.machine.status
@@ -146,6 +147,23 @@ extension Site {
         else { return }
         machine.note(.fault, "restore \(request.id) is withdrawn: \(status.message)")
         spec.restore = nil
+    }
+
+    /// Does what a standby's status asks for, and applies the source's manifest after a promotion.
+    fileprivate func followAdvice() {
+        if let request = spentRestore, machine.record?.phase == .bootstrapped {
+            spentRestore = nil
+            if spec.restore == nil { spec.restore = request }
+        }
+        guard isStandby, stage.now - editedAt > 20_000_000, let source,
+            let message = machine.status?.standby?.message
+        else { return }
+        if message.contains("remove the encryption keys") { spec.isEncrypted = false }
+        guard message.contains("name the one to follow"), !source.isDestroyed,
+            let lineage = source.timeline?.lineage
+        else { return }
+        stage.count(.timelineNamed)
+        spec.timeline = lineage
     }
 
     /// How the site is not as declared; nil if it is.

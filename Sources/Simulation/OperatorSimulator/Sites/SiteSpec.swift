@@ -1,6 +1,7 @@
 /// What a site's user has declared.
 struct SiteSpec {
     static let secondStore = "/stores/second"
+    static let keyFile = "/backup.key"
 
     /// The source of a restore or rewind.
     struct Request {
@@ -54,8 +55,13 @@ struct SiteSpec {
     var stores: [String]
     var restarts = 0
     var restore: Request?
-    /// The store of a standby's source.
-    var follows: String?
+    var isEncrypted = false
+    /// It may start although the store has backups of its name.
+    var startsEmpty = false
+    /// The stores of a standby's source.
+    var follows: [String]?
+    /// The timeline that a standby is told to follow.
+    var timeline: String?
     var promotes = false
     var users: [String: User] = [:]
 
@@ -63,7 +69,12 @@ struct SiteSpec {
         func store(_ path: String) -> String { "store: { file: { path: \(path) } }" }
         let base = restore?.backup == nil ? ", from: { backup: latest }" : ""
         let request = restore.map { "{ \($0.text)\(base), allowOldUsers: true }" }
-        let standby = follows.map { "{ cluster: world, \(store($0)), promote: \(promotes) }" }
+        let standby = follows.map { stores in
+            var fields = ["cluster: world", store(stores[0]), "promote: \(promotes)"]
+            if stores.count > 1 { fields.append("secondary: { \(store(stores[1])) }") }
+            if let timeline { fields.append("timeline: \"\(timeline)\"") }
+            return "{ \(fields.joined(separator: ", ")) }"
+        }
         return """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster
@@ -75,13 +86,14 @@ struct SiteSpec {
               auth: { enabled: \(hasAuthentication) }
               healing:
                 quorumLoss: { after: 10s }
-                dataLoss: { after: 10s }
+                dataLoss: { after: 10s, policy: \(startsEmpty ? "Never" : "Automatic") }
               backup:
                 schedule: "*/4 * * * *"
                 \(store(stores[0]))
                 \(stores.count > 1 ? "secondary: { \(store(stores[1])) }" : "# one store")
                 continuous: { enabled: \(isContinuous), flushInterval: 10s }
                 retention: { policy: KeepLast, keepLast: 3 }
+                \(isEncrypted ? "encryption: { keyFile: \(Self.keyFile) }" : "# no encryption")
               \(request.map { "restore: \($0)" } ?? "# no restore")
               \(standby.map { "standby: \($0)" } ?? "# no standby")
 

@@ -1,4 +1,5 @@
 import ClusterAPI
+import SeededRandom
 import SimulationKit
 
 /// Machines that each run an operator and one cluster, and share backup stores.
@@ -11,8 +12,6 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     private var buckets: [String: Bucket] = [:]
     /// Destroyed sites stay here, because pending events refer to them.
     private(set) var sites: [Site] = []
-    /// The run has met a known fault of the operator, after which nothing can be judged.
-    private(set) var hasMetKnownFault = false
 
     init(_ stage: Stage, _ options: Options) {
         self.stage = stage
@@ -22,8 +21,9 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     }
 
     var living: [Site] { sites.filter { !$0.isDestroyed } }
-    /// The site that clients write to.
-    var primary: Site { living.last { !$0.isStandby } ?? sites[0] }
+    /// The site that clients write to. It is destroyed while its standby awaits the promotion.
+    var primary: Site { sites.last { !$0.isStandby && !$0.isRival } ?? sites[0] }
+    var rival: Site? { living.first(where: \.isRival) }
     var standby: Site? { living.first(where: \.isStandby) }
 
     func bucket(_ path: String) -> Bucket {
@@ -38,31 +38,27 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
 
     static func micros(_ time: Timestamp) -> Int { Int(time.since(wallTime(0)) / .microseconds(1)) }
 
-    func addSite(_ spec: SiteSpec, following source: Site? = nil) {
+    @discardableResult
+    func addSite(_ spec: SiteSpec, following source: Site? = nil) -> Site {
         let name = String(UnicodeScalar(UInt8(ascii: "A") + UInt8(sites.count)))
         let machine = OperatorWorld(stage, stagehand, machineOptions)
         sites.append(Site(name, machine, spec, following: source, in: self))
         machine.delays = 1_000...machineOptions.slowest
         machine.beginBeating()
         machine.startOperator()
+        return sites[sites.count - 1]
     }
 
-    /// Declares a standby like the primary, at a new site.
+    /// Declares a standby like the primary, at a new site. Its user may forget an application.
     func addStandby() {
         let source = primary
         var spec = source.spec
-        spec.follows = spec.stores[0]
+        (spec.follows, spec.timeline) = (spec.stores, nil)
         spec.stores = options.sharesStore ? [spec.stores[0]] : ["/stores/\(sites.count)"]
         (spec.promotes, spec.restore) = (false, nil)
         for name in spec.users.keys { spec.users[name]?.rewind = nil }
+        if stage.generator.chance(0.5) { spec.users["ann"] = nil }
         addSite(spec, following: source)
-    }
-
-    func meet(_ known: Occasion, _ text: String) {
-        guard !hasMetKnownFault else { return }
-        hasMetKnownFault = true
-        stage.count(known)
-        stage.note(.violation, -1) { "KNOWN FAULT \(known.rawValue): \(text)" }
     }
 
     /// Ends everything, so that no task is left waiting.

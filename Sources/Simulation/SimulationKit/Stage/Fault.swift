@@ -162,6 +162,16 @@ package enum Fault: String, CaseIterable, Sendable {
     case userDrift
     /// One user's keys are put back.
     case rewind
+    /// The next restored or promoted cluster loses all data within seconds.
+    case earlyLoss
+    /// A store loses a segment of the delta log.
+    case lostSegment
+    /// The standby is promoted while its source serves, and one of the two is deleted later.
+    case splitBrain
+    /// The source is deleted and created again empty, before its standby is promoted.
+    case recreation
+    /// The source stops encrypting its backups.
+    case decryption
     /// The spec names the next or the previous minor version.
     case version
 

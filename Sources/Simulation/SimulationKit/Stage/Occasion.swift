@@ -163,12 +163,14 @@ package enum Occasion: String, CaseIterable, Sendable {
     /// A rebuilt cluster required authentication from its first request.
     case rebuiltWithAuthentication
 
-    // Faults of the operator that are known and not fixed. A run ends when it meets one.
-
-    /// A cluster was lost before its first backup, and came back without what had been restored.
-    case knownRestoreUndone
-    /// `BackupHealthy` stayed True while a store had no backup of the current data.
-    case knownHealthyWithoutBackup
+    /// A timeline without a backup was rebuilt from its origin and its delta log.
+    case originRepeated
+    /// A user had to say which timeline a standby follows.
+    case timelineNamed
+    /// A promotion said that it may lack changes.
+    case promotionWarned
+    /// A user that only the source had declared survived a promotion.
+    case userKept
 
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })
