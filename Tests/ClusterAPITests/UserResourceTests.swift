@@ -20,6 +20,7 @@ import YAML
         ("permissions: [{prefix: a, key: a, access: Read}]", "needs either prefix, or key"),
         ("permissions: [{key: b, rangeEnd: a, access: Read}]", "does not follow its key"),
         ("rotatePassword: a, password: {file: /p}", "only to a generated password"),
+        ("username: Shop", "lowercase letters"),
         ("restore: {id: a}", "exactly one of"),
         ("restore: {id: a, from: {backup: latest}}", "backup must be a name"),
     ])

@@ -228,4 +228,22 @@ import Testing
         #expect(file.errors.isEmpty)
         #expect(file.clusters.first?.spec.backup.store.folder == absolutePath("backups"))
     }
+
+    @Test func `two files that give one EtcdUser different usernames delete neither user`() {
+        func user(_ username: String) -> [UInt8] {
+            let text = """
+                apiVersion: etcd-operator.dev/v1alpha1
+                kind: EtcdUser
+                metadata: { name: app }
+                spec: { cluster: a, username: \(username) }
+                """
+            return Array(text.utf8)
+        }
+        var desk = Desk()
+        desk.show([
+            "/s/a.yaml": Self.text(["a"]), "/s/b.yaml": user("shop"), "/s/c.yaml": user("cart"),
+        ])
+        let users = desk.catalog.users(of: ClusterName(namespace: "default", name: "a"))
+        #expect(users.all.count == 1 && users.valid.isEmpty && !users.isComplete)
+    }
 }

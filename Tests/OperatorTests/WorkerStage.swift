@@ -113,8 +113,10 @@ final class WorkerStage: Sendable {
         )
     }
 
-    /// - Parameter users: The `permissions` of each EtcdUser, by name.
-    func declare(_ spec: String, users: [String: String] = [:]) {
+    /// - Parameters:
+    ///   - users: The `permissions` of each EtcdUser, by name.
+    ///   - usernames: The `username` of those that have one.
+    func declare(_ spec: String, users: [String: String] = [:], usernames: [String: String] = [:]) {
         var text = """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster
@@ -122,13 +124,14 @@ final class WorkerStage: Sendable {
             spec: { \(spec) }
             """
         for (name, permissions) in users {
+            let username: String = usernames[name].map { "username: \($0), " } ?? ""
             text += """
 
                 ---
                 apiVersion: etcd-operator.dev/v1alpha1
                 kind: EtcdUser
                 metadata: { name: \(name) }
-                spec: { cluster: orders, permissions: [\(permissions)] }
+                spec: { cluster: orders, \(username)permissions: [\(permissions)] }
                 """
         }
         let bytes = Array(text.utf8)

@@ -92,4 +92,20 @@ import Testing
         let blocked = observe(shop, writer).rewindStatus(of: shop)
         #expect(blocked?.message == "user writer may write some of the same keys")
     }
+
+    @Test func `a username belongs to the resource of that name, or else to the first`() {
+        func declaring(_ name: String) -> UserResource {
+            var resource = user(name)
+            resource.spec.username = "shop"
+            return resource
+        }
+        func winners(_ users: [UserResource]) -> [String] {
+            DeclaredUsers(users, isComplete: true).valid.map(\.metadata.name)
+        }
+        #expect(winners([declaring("b"), declaring("a"), user("cart")]) == ["cart", "a"])
+        #expect(winners([declaring("a"), user("shop")]) == ["shop"])
+        var invalid = user("shop")
+        invalid.rejection = "a typo"
+        #expect(winners([declaring("a"), invalid]).isEmpty)
+    }
 }

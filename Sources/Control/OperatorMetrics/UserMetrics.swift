@@ -13,7 +13,7 @@ enum UserMetrics {
             for user in users {
                 let owner = [
                     ("namespace", user.cluster.namespace), ("cluster", user.cluster.name),
-                    ("user", user.name),
+                    ("user", user.metadata.name),
                 ]
                 for case (let value?, let range) in samples(user) {
                     out.add(

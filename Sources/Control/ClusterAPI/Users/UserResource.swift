@@ -8,6 +8,8 @@ package struct UserResource: Resource {
     package struct Spec: Hashable, Sendable {
         /// The name of a cluster in the same namespace.
         package var cluster = ""
+        /// Nil for the resource's name.
+        package var username: String?
         package var permissions: [Permission] = []
         /// With neither field set, the password is generated.
         package var password = ClusterSpec.Auth.RootPassword()
@@ -25,21 +27,21 @@ package struct UserResource: Resource {
     package var metadata: Metadata
     package var spec = Spec()
     package var status: UserStatus?
-    /// Why the declaration is not in effect. The spec then has only the cluster.
+    /// Why the declaration is not in effect. The spec may then have only cluster and username.
     package var rejection: String?
 
     package init(metadata: Metadata) {
         self.metadata = metadata
     }
 
-    /// Also that of the etcd user.
-    package var name: String { metadata.name }
+    /// The etcd user's name. The resource's is `metadata.name`.
+    package var name: String { spec.username ?? metadata.name }
 
     package var cluster: ClusterName {
         ClusterName(namespace: metadata.namespace, name: spec.cluster)
     }
 
-    package var secretName: String { spec.secretName ?? "\(name)-etcd" }
+    package var secretName: String { spec.secretName ?? "\(metadata.name)-etcd" }
 
     package mutating func changePaths(_ change: (String) -> String) {
         spec.password.file = spec.password.file.map(change)
@@ -86,7 +88,8 @@ extension UserResource {
                 "The point to go back to. Requires spec.backup.continuous in the cluster."
             ),
         ],
-        fields: metadataFields(name: 63, "Name of the user in etcd.") + fields + restoreFields,
+        fields: metadataFields(name: 63, "Name of the resource, and by default of the etcd user.")
+            + fields + restoreFields,
         refusals: FieldRefusal.common,
         rules: rules,
         status: UserStatus.fields,
@@ -107,6 +110,12 @@ extension UserResource {
             .label(maxLength: 63),
             isRequired: true,
             "Name of an EtcdCluster in the same namespace."
+        ),
+        .text(
+            "spec.username",
+            optional: \.spec.username,
+            .label(maxLength: 63),
+            "Name of the user in etcd. Defaults to metadata.name. Changing it deletes the old user."
         ),
         SchemaField(
             "spec.permissions",
@@ -146,7 +155,7 @@ extension UserResource {
             "spec.secretName",
             optional: \.spec.secretName,
             .objectName,
-            "Secret to write the credentials to. Defaults to <name>-etcd. Kubernetes only."
+            "Secret to write the credentials to. Defaults to <metadata.name>-etcd. Kubernetes only."
         ),
         .quantity(
             "spec.softLimit",

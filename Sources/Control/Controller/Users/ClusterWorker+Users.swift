@@ -19,7 +19,7 @@ struct UserState {
     var reconciler: UserReconciler?
     /// What the last pass began with, and when the next is due regardless.
     var last: (inputs: Inputs, nextAt: Duration)?
-    /// The result of that pass for each declaration.
+    /// The result of that pass. Like `statuses` and `measured`, it is keyed by resource name.
     var results: [String: (spec: UserResource.Spec, problem: UserReconciler.Problem?)] = [:]
     var statuses: [String: UserStatus] = [:]
     var isMeasuring = false
@@ -79,8 +79,11 @@ extension ClusterWorker {
         let idle: Duration = inputs.users.isEmpty ? .seconds(86_400) : Self.passInterval
         let delay: Duration = reconciler.isUnfinished ? .seconds(3) : idle
         userState?.last = (inputs, clocks.monotonicNow() + delay)
-        let results = inputs.users.map { ($0.name, ($0.spec, reconciler.problems[$0.name])) }
-        userState?.results = Dictionary(uniqueKeysWithValues: results)
+        userState?.results = [:]
+        for user in inputs.users {
+            let problem: UserReconciler.Problem? = user.refusal ?? reconciler.problems[user.name]
+            userState?.results[user.metadata.name] = (spec: user.spec, problem: problem)
+        }
         userState?.reconciler = reconciler
         for message in finished.messages {
             await reporter.emitOrLog(.normal, .userChanged, message)
@@ -109,7 +112,7 @@ extension ClusterWorker {
         let now = clocks.monotonicNow()
         guard let state = userState, !state.isMeasuring else { return }
         let due = users.filter { user in
-            guard let last = state.measured[user.name] else { return true }
+            guard let last = state.measured[user.metadata.name] else { return true }
             return last.permissions != user.spec.writable || now >= last.nextAt
         }
         if due.isEmpty { return }
@@ -138,8 +141,8 @@ extension ClusterWorker {
         for user in users {
             let usage = usages[user.name]
             let delay = usage == nil ? Self.passInterval : max(Self.usageInterval, took * 10)
-            userState?.measured[user.name] = (user.spec.writable, now + delay)
-            if let usage { userState?.statuses[user.name]?.usage = usage }
+            userState?.measured[user.metadata.name] = (user.spec.writable, now + delay)
+            if let usage { userState?.statuses[user.metadata.name]?.usage = usage }
         }
         userState?.isMeasuring = false
         trigger()
@@ -149,17 +152,20 @@ extension ClusterWorker {
 
     private func publishUsers(_ seen: Observation, obstacle: UserReconciler.Problem?) async {
         guard let state = userState else { return }
-        let users = seen.users.all.map { declared in
+        var usernames: Set<String> = []
+        let users = seen.users.all.map { declared -> UserResource in
             var user = declared
-            var status = state.statuses[user.name] ?? user.status ?? UserStatus()
-            status.restore = seen.rewindStatus(of: user)
-            let result = state.results[user.name].flatMap { $0.spec == user.spec ? $0 : nil }
-            let rejection = user.rejection.map { (Reason.specRejected, $0) }
-            if let problem = rejection ?? obstacle {
+            let name = user.metadata.name
+            var status = state.statuses[name] ?? user.status ?? UserStatus()
+            // Rewinds are recorded by username, and belong to the first resource that declares it.
+            let isFirst = usernames.insert(user.name).inserted
+            status.restore = isFirst ? seen.rewindStatus(of: user) : nil
+            let result = state.results[name].flatMap { $0.spec == user.spec ? $0 : nil }
+            if let problem = user.refusal ?? obstacle {
                 status.update(for: user, problem, at: seen.now.wall)
             } else if let result {
                 status.update(for: user, result.problem, at: seen.now.wall)
-            } else if state.results[user.name] != nil {
+            } else if state.results[name] != nil {
                 let problem = (Reason.authenticationPending, "applying the changed spec")
                 status.update(for: user, problem, at: seen.now.wall)
             }
@@ -167,7 +173,7 @@ extension ClusterWorker {
             return user
         }
         userState?.statuses = Dictionary(
-            uniqueKeysWithValues: users.map { ($0.name, $0.status ?? UserStatus()) }
+            uniqueKeysWithValues: users.map { ($0.metadata.name, $0.status ?? UserStatus()) }
         )
         // A cluster that was never created must leave no trace (safety rule 11).
         guard case .read = seen.record, users != state.published else { return }
@@ -210,6 +216,11 @@ extension JournalEntry {
 }
 
 extension UserResource {
+    fileprivate var refusal: UserReconciler.Problem? {
+        guard let rejection else { return nil }
+        return (.specRejected, rejection)
+    }
+
     fileprivate var withoutStatus: UserResource {
         var user = self
         user.status = nil

@@ -13,6 +13,8 @@ struct CredentialsWriter: Sendable {
         at now: Timestamp
     ) async throws(OperatorError) -> String {
         let held = try await store.credentials(of: user)
+        // After a change of `spec.username`, the old user's password must not open the new one.
+        let isSameUser = (held?.files["username"] ?? user.name) == user.name
         var wanted = UserCredentials(rotation: user.spec.rotatePassword ?? held?.rotation)
         if record.usesTLS, let certificates {
             wanted.files = try await certificates.files(
@@ -28,7 +30,7 @@ struct CredentialsWriter: Sendable {
                 in: try await store.password(of: user),
                 field: "spec.password"
             )
-        } else if let kept = held?.files["password"], !kept.isEmpty,
+        } else if let kept = held?.files["password"], !kept.isEmpty, isSameUser,
             held?.rotation == wanted.rotation
         {
             password = kept

@@ -48,7 +48,7 @@ struct UserReconciler: Sendable {
     private var vanishedAt: [String: Duration?] = [:]
     private var hasSwept = false
 
-    /// By user. One that is absent is as declared.
+    /// By username. One that is absent is as declared.
     private(set) var problems: [String: Problem] = [:]
     /// For events; the caller empties it.
     var messages: [String] = []
@@ -128,7 +128,7 @@ struct UserReconciler: Sendable {
             }
         }
         for name in due.keys { (vanishedAt[name], checked[name], assumed[name]) = (nil, nil, nil) }
-        hasSwept = kept.count == users.all.count
+        hasSwept = kept.count == Set(users.all.map(\.name)).count
         isUnfinished = !hasSwept
     }
 

@@ -2,7 +2,7 @@ package import ClusterAPI
 
 /// The EtcdUsers that name one cluster.
 package struct DeclaredUsers: Hashable, Sendable {
-    /// Sorted by name.
+    /// Sorted by username. Of those that share one, all but the first have a `rejection`.
     package var all: [UserResource] = []
     /// False while some declarations may be unknown. No user is deleted then.
     package var isComplete = false
@@ -10,8 +10,20 @@ package struct DeclaredUsers: Hashable, Sendable {
     package init() {}
 
     package init(_ all: [UserResource], isComplete: Bool) {
-        self.all = all.sorted { $0.name < $1.name }
         self.isComplete = isComplete
+        // An invalid resource can win too, so that a typo does not hand its user to another one.
+        var winner: UserResource?
+        for var user in all.sorted(by: { $0.precedence < $1.precedence }) {
+            if let first = winner, first.name == user.name {
+                let why =
+                    "EtcdUser \(first.metadata.name) already declares user \(user.name) for this "
+                    + "cluster; change spec.username, or delete one of the two"
+                user.rejection = user.rejection ?? why
+            } else {
+                winner = user
+            }
+            self.all.append(user)
+        }
     }
 
     package var valid: [UserResource] { all.filter { $0.rejection == nil } }
@@ -120,6 +132,11 @@ extension UserObservation {
 }
 
 extension UserResource {
+    /// For one username, the resource of that name comes first, and then the others by name.
+    fileprivate var precedence: (String, String) {
+        (name, metadata.name == name ? "" : metadata.name)
+    }
+
     /// One for each range of keys.
     fileprivate var grants: [Grant] {
         var grants: [Grant] = []

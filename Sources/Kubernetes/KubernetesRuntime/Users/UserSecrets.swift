@@ -40,12 +40,13 @@ package final class UserSecrets: UserStore {
         let known = try await read(user)
         var secret = known ?? Object.named(user.secretName, in: runtime.namespace)
         CommonMetadata(try runtime.currentRecord().accepted.spec).apply(to: &secret)
-        secret["metadata", "labels", MetadataKey.user] = .string(user.name)
+        secret["metadata", "labels", MetadataKey.user] = .string(user.metadata.name)
         secret["metadata", "annotations", MetadataKey.rotation] =
             credentials.rotation.map(Object.string) ?? .null
         let owner: Object = [
             "apiVersion": .string(UserResource.apiVersion), "kind": .string(UserResource.kind),
-            "name": .string(user.name), "uid": .string(user.metadata.uid), "controller": true,
+            "name": .string(user.metadata.name), "uid": .string(user.metadata.uid),
+            "controller": true,
         ]
         secret["metadata", "ownerReferences"] = [owner]
         secret["data"] = .strings(
@@ -82,10 +83,10 @@ package final class UserSecrets: UserStore {
         guard
             let secret = try await runtime.reader.read(.secrets, name, namespace: runtime.namespace)
         else { return nil }
-        if secret.labels[MetadataKey.user] == user.name { return secret }
+        if secret.labels[MetadataKey.user] == user.metadata.name { return secret }
         throw OperatorError(
             .foreign,
-            "Secret \(name) exists but lacks the label \(MetadataKey.user)=\(user.name)",
+            "Secret \(name) exists but lacks the label \(MetadataKey.user)=\(user.metadata.name)",
             remedy: "set spec.secretName to another name"
         )
     }

@@ -8,7 +8,7 @@ import StateFiles
 /// A cluster's `users/`, which only its owner can read:
 ///
 ///     resources.json           the declared users with their statuses; safe to lose
-///     <user>.credentials.json  what `credentials --user` writes
+///     <user>.credentials.json  what `credentials --user` writes, by the etcd user's name
 package struct UserDirectory: UserStore {
     let path: String
     let disk: any Disk

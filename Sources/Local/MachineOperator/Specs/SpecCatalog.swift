@@ -112,15 +112,16 @@ package struct SpecCatalog: Sendable {
         let all = allUsers
         let doubled = SpecFile.doubled(all)
         var own: [String: UserResource] = [:]
+        var isComplete = knowsAllUsers && vanishedAt[cluster] == nil
         for user in all where user.cluster == cluster {
-            own[user.name] = user
+            let name = user.metadata.name
+            // The etcd user of the copy that is dropped here must not be deleted.
+            if let copy = own[name], copy.name != user.name { isComplete = false }
+            own[name] = user
             guard doubled.contains(user.metadata.clusterName) else { continue }
-            own[user.name]?.rejection = "several files declare this user"
+            own[name]?.rejection = "several files declare this user"
         }
-        return DeclaredUsers(
-            Array(own.values),
-            isComplete: knowsAllUsers && vanishedAt[cluster] == nil
-        )
+        return DeclaredUsers(Array(own.values), isComplete: isComplete)
     }
 
     /// Takes one look at all files. A folder that could not be listed is named in `unreadable`;
@@ -244,8 +245,8 @@ package struct SpecCatalog: Sendable {
         }
         for file in files.keys.sorted().compactMap({ files[$0] }) {
             problems += file.users.filter { declared[$0.cluster] == nil }.map { user in
-                "\(file.path): warning: user \(user.name) refers to cluster \(user.cluster), which "
-                    + "no file declares"
+                "\(file.path): warning: user \(user.metadata.name) refers to cluster "
+                    + "\(user.cluster), which no file declares"
             }
         }
         for (name, old) in declared where claims[name] == nil {

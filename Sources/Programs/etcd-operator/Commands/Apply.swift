@@ -156,7 +156,7 @@ struct Apply: AsyncParsableCommand {
             let cluster = directory.cluster(user.cluster)
             guard try cluster.record() != nil else { return true }
             return try cluster.users.resources().contains {
-                $0.name == user.name && $0.spec == user.spec
+                $0.metadata.name == user.metadata.name && $0.spec == user.spec
             }
         }
         guard let declaration = object.declaration else { return false }

@@ -37,7 +37,7 @@ struct CredentialsCommand: AsyncParsableCommand {
         let resource = try directory.resource(name)
         let cluster = directory.cluster(name)
         if let user = options.user {
-            let declared = try cluster.users.resources().first { $0.name == user }
+            let declared = try cluster.users.resources().first { $0.metadata.name == user }
             return try options.write(of: declared, in: name) {
                 try cluster.users.credentials(of: $0)?.files ?? [:]
             }

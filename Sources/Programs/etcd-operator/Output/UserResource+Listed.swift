@@ -18,7 +18,7 @@ extension UserResource: ListedResource {
     ) throws -> [UserResource] {
         let all = try directory.users { CommandFailure($1).tell(about: $0) }
         if let found = all.first(where: { $0.identity == name }) { return [found] }
-        let near = Suggestion.nearest(to: name.name, among: all.map(\.name))
+        let near = Suggestion.nearest(to: name.name, among: all.map(\.metadata.name))
         throw CommandFailure(
             .notFound,
             "etcduser \(name.name) not found in namespace \(name.namespace)",
@@ -40,13 +40,13 @@ extension UserResource: ListedResource {
         let (ready, usage) = (status?.ready, status?.usage)
         let size = usage.map { Quantity(bytes: $0.bytes).rounded.replacing(" ", with: "") }
         let cells = [
-            name, spec.cluster, ready?.status.rawValue, ready?.reason, usage.map { "\($0.keys)" },
-            size,
+            metadata.name, spec.cluster, ready?.status.rawValue, ready?.reason,
+            usage.map { "\($0.keys)" }, size,
         ]
         return (cells + (wide ? [ready?.message] : [])).map { $0 ?? "" }
     }
 
     var namespace: String { metadata.namespace }
 
-    var reference: String { "\(Self.singular)/\(name)" }
+    var reference: String { "\(Self.singular)/\(metadata.name)" }
 }

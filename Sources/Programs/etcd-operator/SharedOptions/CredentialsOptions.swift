@@ -36,7 +36,8 @@ struct CredentialsOptions: ParsableArguments {
         let files = try read(declared)
         guard files["username"] == declared.name else {
             let why = declared.status?.ready?.message ?? "is the operator running?"
-            throw CommandFailure(.failed, "\(declared.name) has no credentials yet", remedy: why)
+            let what = "\(declared.metadata.name) has no credentials yet"
+            throw CommandFailure(.failed, what, remedy: why)
         }
         try write(files)
     }

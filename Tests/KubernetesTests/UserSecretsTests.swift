@@ -1,0 +1,34 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesRuntime
+import Planning
+import Testing
+
+@Suite struct UserSecretsTests {
+    private func served(_ spec: Object) -> UserResource {
+        let metadata: Object = ["name": "shop-dr", "namespace": "default", "uid": "u1"]
+        return UserResource(served: ["metadata": metadata, "spec": spec])
+    }
+
+    @Test func `an invalid EtcdUser keeps its username`() {
+        let user = served(["cluster": "orders", "username": "shop", "softLimit": "much"])
+        #expect(user.rejection != nil)
+        #expect(user.name == "shop")
+    }
+
+    @Test func `the Secret belongs to the resource, whatever its username`() async throws {
+        let bench = try await SecurityBench()
+        await bench.runtime.maintain(bench.record)
+        let secrets = UserSecrets(bench.runtime)
+        for username in ["shop", "cart"] {
+            let user = served(["cluster": "orders", "username": .string(username)])
+            try await secrets.save(UserCredentials(files: ["username": username]), of: user)
+            #expect(bench.value("username", of: "shop-dr-etcd") == username)
+        }
+        let secret = bench.secret("shop-dr-etcd")
+        #expect(secret.labels["etcd-operator.dev/user"] == "shop-dr")
+        let owner = try #require(secret["metadata", "ownerReferences"].items.first)
+        #expect(owner["name"].stringValue == "shop-dr")
+    }
+}

@@ -1,0 +1,70 @@
+import ClusterAPI
+import Controller
+import Machine
+import Planning
+import Synchronization
+import Testing
+
+@Suite struct UserLifecycleTests {
+    private static let spec = "replicas: 3"
+    private static let read = "{ prefix: /shop/, access: Read }"
+
+    private let etcd = MemoryUsers()
+
+    private func runningStage() async throws -> WorkerStage {
+        let stage = try WorkerStage(userRequests: etcd)
+        try await stage.bringUp(Self.spec)
+        return stage
+    }
+
+    private var usersInEtcd: [String] {
+        let all = etcd.users.withLock { $0 }
+        return all.filter { $0.value.roles != nil }.keys.sorted()
+    }
+
+    private func ready(_ resource: String, in stage: WorkerStage) throws -> Condition? {
+        let all = try stage.cluster.users.resources()
+        return all.first { $0.metadata.name == resource }?.status?.ready
+    }
+
+    /// The stored credentials of an etcd user; empty if there are none.
+    private func files(_ username: String, in stage: WorkerStage) throws -> [String: String] {
+        let user = UserResource(metadata: Metadata(name: username))
+        return try stage.cluster.users.credentials(of: user)?.files ?? [:]
+    }
+
+    @Test func `a changed username replaces the etcd user and its credentials`() async throws {
+        let stage = try await runningStage()
+        stage.declare(Self.spec, users: ["app": Self.read], usernames: ["app": "shop"])
+        await stage.pass(3)
+        #expect(usersInEtcd == ["shop"])
+        #expect(try files("shop", in: stage)["username"] == "shop")
+
+        stage.declare(Self.spec, users: ["app": Self.read], usernames: ["app": "cart"])
+        await stage.pass(10)
+        #expect(usersInEtcd == ["cart"])
+        #expect(try files("shop", in: stage).isEmpty)
+        #expect(try files("cart", in: stage)["username"] == "cart")
+    }
+
+    @Test func `a second resource for one username is rejected until the first goes`() async throws
+    {
+        let stage = try await runningStage()
+        let usernames: [String: String] = ["app": "shop"]
+        stage.declare(Self.spec, users: ["app": "", "shop": Self.read], usernames: usernames)
+        await stage.pass(3)
+        let rejected = try #require(try ready("app", in: stage))
+        #expect(rejected.reason == "SpecRejected")
+        #expect(rejected.message.hasPrefix("EtcdUser shop already declares user shop"))
+        #expect(try ready("shop", in: stage)?.reason == "AuthenticationDisabled")
+        let before = etcd.users.withLock { $0 }
+        #expect(before["shop"]?.grants?.count == 1)
+
+        stage.declare(Self.spec, users: ["app": ""], usernames: usernames)
+        await stage.pass(10)
+        #expect(try ready("app", in: stage)?.reason == "AuthenticationDisabled")
+        let after = etcd.users.withLock { $0 }
+        #expect(after["shop"]?.grants?.count == 0)
+        #expect(try !stage.cluster.journal().contains { $0.kind == "DeleteUser" })
+    }
+}
