@@ -7,8 +7,12 @@ final class MemoryUsers: UserRequests {
     let users = Mutex<[String: UserObservation]>([:])
     let passwords = Mutex<Set<String>>([])
     let refused = Mutex<UserChange?>(nil)
+    /// A test raises it after changing `users` itself.
+    let revision = Mutex<UInt64>(1)
 
-    func authRevision(at url: String) async throws(MemberError) -> UInt64? { 1 }
+    func authRevision(at url: String) async throws(MemberError) -> UInt64? {
+        revision.withLock { $0 }
+    }
 
     func managedUsers(at url: String) async throws(MemberError) -> [String] {
         let all = users.withLock { $0 }

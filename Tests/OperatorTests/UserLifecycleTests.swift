@@ -17,6 +17,17 @@ import Testing
         return stage
     }
 
+    /// Starts the next operator on a changed record.
+    private func restart(
+        _ stage: WorkerStage,
+        changing change: (inout ClusterRecord) -> Void
+    ) throws -> WorkerStage {
+        var record = try #require(try stage.cluster.record())
+        change(&record)
+        try stage.cluster.save(record)
+        return try WorkerStage(after: stage, userRequests: etcd)
+    }
+
     private var usersInEtcd: [String] {
         let all = etcd.users.withLock { $0 }
         return all.filter { $0.value.roles != nil }.keys.sorted()
@@ -66,5 +77,35 @@ import Testing
         let after = etcd.users.withLock { $0 }
         #expect(after["shop"]?.grants?.count == 0)
         #expect(try !stage.cluster.journal().contains { $0.kind == "DeleteUser" })
+    }
+
+    @Test func `inherited users are kept and reported until declared or deleted`() async throws {
+        let running = try await runningStage()
+        let stage = try restart(running) { $0.ownUsers = ["old"] }
+        for name in ["cart", "old", "shop"] {
+            let user = UserObservation(roles: [UserObservation.rolePrefix + name], grants: [])
+            etcd.users.withLock { $0[name] = user }
+        }
+        func warning() throws -> String {
+            let all: [String] = try stage.cluster.status()?.warnings ?? []
+            return all.first { $0.contains("promotion") } ?? ""
+        }
+        stage.declare(Self.spec)
+        await stage.pass(40)
+        #expect(usersInEtcd == ["cart", "shop"])
+        #expect(try warning().contains(": cart, shop;"))
+
+        etcd.users.withLock { $0["cart"] = UserObservation(roles: nil, grants: []) }
+        etcd.revision.withLock { $0 += 1 }
+        await stage.pass(35)
+        #expect(try warning().contains(": shop;"))
+
+        stage.declare(Self.spec, users: ["shop": Self.read])
+        await stage.pass(3)
+        #expect(try warning().isEmpty)
+
+        stage.declare(Self.spec)
+        await stage.pass(10)
+        #expect(usersInEtcd.isEmpty)
     }
 }

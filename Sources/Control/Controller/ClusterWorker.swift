@@ -268,7 +268,7 @@ package actor ClusterWorker {
         {
             seen.record = record
         }
-        seen.specWarnings = spec.warnings
+        seen.specWarnings = spec.warnings + userWarnings
         if plan.steps.isEmpty { seen.isAuthenticationIgnored = await isAuthenticationIgnored(seen) }
         await reporter.updateStatus(seen, plan, failure: failure)
         await reporter.updateBackupRequests(spec.backupRequests, seen)

@@ -31,8 +31,8 @@ extension EtcdCluster {
         .texts("endpoints", "Client URLs, in member order."),
         .texts(
             "warnings",
-            "Warnings about the spec, such as fields that have no effect, and about volumes that "
-                + "are too small."
+            "Warnings about the spec, such as fields that have no effect, about volumes that "
+                + "are too small, and about undeclared users that came with a promotion."
         ),
         .list(
             "conditions",

@@ -22,6 +22,8 @@ struct UserState {
     /// The result of that pass. Like `statuses` and `measured`, it is keyed by resource name.
     var results: [String: (spec: UserResource.Spec, problem: UserReconciler.Problem?)] = [:]
     var statuses: [String: UserStatus] = [:]
+    /// `UserReconciler.inherited` after that pass.
+    var inherited: [String] = []
     var isMeasuring = false
     /// What each user's last measurement covered, and when the next is due.
     var measured: [String: (permissions: [Permission], nextAt: Duration)] = [:]
@@ -37,6 +39,7 @@ extension ClusterWorker {
     private static let usageInterval = Duration.seconds(300)
     /// More users than this share journal lines, so that they do not displace the history.
     private static let maxUserLines = 10
+    private static let maxNamesInWarning = 20
 
     func manageUsers(_ seen: Observation) async {
         guard userState != nil else { return }
@@ -76,7 +79,10 @@ extension ClusterWorker {
         reconciler.messages = []
         reconciler.entries = []
         userState?.unjournaled += finished.entries
-        let idle: Duration = inputs.users.isEmpty ? .seconds(86_400) : Self.passInterval
+        let hasNewWarning = userState?.inherited != finished.inherited
+        userState?.inherited = finished.inherited
+        let isIdle = inputs.users.isEmpty && finished.inherited.isEmpty
+        let idle: Duration = isIdle ? .seconds(86_400) : Self.passInterval
         let delay: Duration = reconciler.isUnfinished ? .seconds(3) : idle
         userState?.last = (inputs, clocks.monotonicNow() + delay)
         userState?.results = [:]
@@ -88,7 +94,7 @@ extension ClusterWorker {
         for message in finished.messages {
             await reporter.emitOrLog(.normal, .userChanged, message)
         }
-        if !inputs.users.isEmpty || !finished.entries.isEmpty { trigger() }
+        if !inputs.users.isEmpty || !finished.entries.isEmpty || hasNewWarning { trigger() }
     }
 
     /// Runs in a reconcile: on Kubernetes, one of two concurrent appends would be lost.
@@ -149,6 +155,18 @@ extension ClusterWorker {
     }
 
     // MARK: - Status
+
+    /// For the cluster's `status.warnings`.
+    var userWarnings: [String] {
+        guard let names = userState?.inherited, !names.isEmpty else { return [] }
+        var list = names.prefix(Self.maxNamesInWarning).joined(separator: ", ")
+        let more = names.count - Self.maxNamesInWarning
+        if more > 0 { list += " and \(more) more" }
+        let warning =
+            "users that came with the promotion have no EtcdUser for this cluster, and keep their "
+            + "passwords and permissions: \(list); declare them, or delete them with etcdctl"
+        return [warning]
+    }
 
     private func publishUsers(_ seen: Observation, obstacle: UserReconciler.Problem?) async {
         guard let state = userState else { return }

@@ -50,6 +50,8 @@ struct UserReconciler: Sendable {
 
     /// By username. One that is absent is as declared.
     private(set) var problems: [String: Problem] = [:]
+    /// The undeclared users that came with a promotion, and so are not deleted. Sorted.
+    private(set) var inherited: [String] = []
     /// For events; the caller empties it.
     var messages: [String] = []
     /// One for each user that was changed; the caller empties it.
@@ -69,7 +71,7 @@ struct UserReconciler: Sendable {
         let isEnabled = seen.auth?.isEnabled == true
         do throws(MemberError) {
             try await renewBaseline(seen, record, isEnabled: isEnabled, at: url)
-            try await sweep(seen.users, at: url)
+            try await sweep(seen.users, record, at: url)
         } catch {
             // A cluster without declared users may well deny the operator this.
             isUnfinished = !vanishedAt.isEmpty || error.kind != .refused
@@ -85,6 +87,8 @@ struct UserReconciler: Sendable {
         let now = clocks.monotonicNow()
         for (name, since) in vanishedAt where since == nil { vanishedAt[name] = now }
         for user in users.all { vanishedAt[user.name] = .some(nil) }
+        let declared = Set(users.all.map(\.name))
+        inherited.removeAll { declared.contains($0) }
         if vanishedAt.values.contains(where: { $0 != nil }) { hasSwept = false }
     }
 
@@ -94,7 +98,8 @@ struct UserReconciler: Sendable {
         isEnabled: Bool,
         at url: String
     ) async throws(MemberError) {
-        let revision = seen.users.all.isEmpty ? nil : try await ports.requests.authRevision(at: url)
+        let isIdle = seen.users.all.isEmpty && inherited.isEmpty
+        let revision = isIdle ? nil : try await ports.requests.authRevision(at: url)
         let current = Baseline(
             clusterID: record.clusterID,
             revision: revision,
@@ -102,7 +107,7 @@ struct UserReconciler: Sendable {
         )
         let now = clocks.monotonicNow()
         if let baseline, baseline.value == current,
-            revision != nil || seen.users.all.isEmpty || now - baseline.at < Self.blindInterval
+            revision != nil || isIdle || now - baseline.at < Self.blindInterval
         {
             return
         }
@@ -110,14 +115,25 @@ struct UserReconciler: Sendable {
         (baseline, checked, hasSwept) = ((current, now), [:], false)
     }
 
-    /// Deletes the operator's users that nothing declares.
-    private mutating func sweep(_ users: DeclaredUsers, at url: String) async throws(MemberError) {
+    /// Deletes the operator's users that nothing declares, unless they came with a promotion.
+    private mutating func sweep(
+        _ users: DeclaredUsers,
+        _ record: ClusterRecord,
+        at url: String
+    ) async throws(MemberError) {
         guard users.isComplete, !hasSwept else { return }
         let now = clocks.monotonicNow()
         let due = vanishedAt.compactMapValues { $0 }.filter { now - $0.value >= Self.deletionDelay }
         let kept = Set(vanishedAt.keys).subtracting(due.keys)
+        var spared: [String] = []
         for name in try await ports.requests.managedUsers(at: url) where !kept.contains(name) {
             let found = try await ports.requests.observe(user: name, password: nil, at: url)
+            guard record.mayDelete(user: name) else {
+                // The role outlasts a user that was deleted with etcdctl.
+                let role = UserObservation.rolePrefix + name
+                if found.roles?.contains(role) == true { spared.append(name) }
+                continue
+            }
             let account = Account(name: name, password: "")
             try await perform(found.changes(toRemove: name), .delete, account, at: url)
             messages.append("deleted user \(name), which is not declared; its keys are kept")
@@ -127,6 +143,7 @@ struct UserReconciler: Sendable {
                 messages.append("cannot remove the credentials of \(name): \(error)")
             }
         }
+        inherited = spared.sorted()
         for name in due.keys { (vanishedAt[name], checked[name], assumed[name]) = (nil, nil, nil) }
         hasSwept = kept.count == Set(users.all.map(\.name)).count
         isUnfinished = !hasSwept
