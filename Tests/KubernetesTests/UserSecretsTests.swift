@@ -31,4 +31,22 @@ import Testing
         let owner = try #require(secret["metadata", "ownerReferences"].items.first)
         #expect(owner["name"].stringValue == "shop-dr")
     }
+
+    @Test func `the status names a Secret that exists before the user is ready`() async throws {
+        let bench = try await SecurityBench()
+        await bench.runtime.maintain(bench.record)
+        let secrets = UserSecrets(bench.runtime)
+        var user = served(["cluster": "orders"])
+        var status = UserStatus()
+        status.setReady(false, reason: "NotServing", "a standby", at: SecurityBench.now)
+        user.status = status
+        func published() -> String? {
+            bench.server.object("etcdusers/shop-dr")["status", "secretName"].stringValue
+        }
+        try await secrets.publish([user])
+        #expect(published() == nil)
+        try await secrets.save(UserCredentials(files: ["username": "shop-dr"]), of: user)
+        try await secrets.publish([user])
+        #expect(published() == "shop-dr-etcd")
+    }
 }

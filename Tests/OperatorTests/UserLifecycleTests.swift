@@ -108,4 +108,52 @@ import Testing
         await stage.pass(10)
         #expect(usersInEtcd.isEmpty)
     }
+
+    @Test func `a promotion applies the password that was written for the standby`() async throws {
+        let running = try await runningStage()
+        let standby = try restart(running) { $0.activity = .rebuilding(.standby) }
+        let users: [String: String] = ["shop": Self.read, "root": Self.read]
+        standby.declare(Self.spec, users: users.merging(["cart": ""]) { first, _ in first })
+        await standby.pass(3)
+        let password = try #require(try files("shop", in: standby)["password"])
+        let condition = try #require(try ready("shop", in: standby))
+        #expect(condition.status == .false && condition.reason == "NotServing")
+        #expect(condition.message.hasPrefix("the credentials are ready"))
+        #expect(try files("root", in: standby).isEmpty)
+        #expect(usersInEtcd.isEmpty)
+
+        #expect(try !files("cart", in: standby).isEmpty)
+        standby.declare(Self.spec, users: users)
+        await standby.pass(10)
+        #expect(try files("cart", in: standby).isEmpty)
+
+        let promoted = try restart(standby) { $0.activity = .serving }
+        promoted.declare(Self.spec, users: users)
+        await promoted.pass(3)
+        #expect(usersInEtcd == ["shop"])
+        let applied = etcd.passwords.withLock { $0 }
+        #expect(applied == [password])
+    }
+
+    @Test func `a standby issues certificates only to users that its source manages`() async throws
+    {
+        let spec = "tls: { mode: Auto }, standby: { cluster: db, store: { file: { path: /b } } }"
+        let users: [String: String] = ["shop": Self.read, "admin": Self.read]
+        let first = try WorkerStage(userRequests: etcd)
+        first.setClock(by: CertificateBench.start)
+        first.declare(spec, users: users)
+        await first.pass(8)
+        let early = try files("shop", in: first)
+        #expect(early["password"] != nil && early["ca.crt"] != nil && early["tls.key"] == nil)
+        #expect(early["endpoints"]?.hasPrefix("https://") == true)
+
+        let next = try restart(first) { $0.inheritance = Inheritance(users: ["shop"]) }
+        next.setClock(by: CertificateBench.start + 60)
+        next.declare(spec, users: users)
+        await next.pass(3)
+        let shop = try files("shop", in: next)
+        #expect(shop["tls.crt"] != nil && shop["password"] == early["password"])
+        let admin = try files("admin", in: next)
+        #expect(admin["password"] != nil && admin["tls.crt"] == nil && admin["tls.key"] == nil)
+    }
 }

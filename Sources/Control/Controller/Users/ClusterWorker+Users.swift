@@ -12,6 +12,8 @@ struct UserState {
         let isEnabled: Bool?
         let certificates: CertificateObservation?
         let endpoints: [String]
+        /// The declared users that a standby's source manages; nil unless the cluster is a standby.
+        let sourceUsers: [String]?
     }
 
     let ports: UserPorts
@@ -51,25 +53,37 @@ extension ClusterWorker {
                 startUserPass(seen, record, at: first)
                 startMeasuring(seen.users.valid, at: last)
             }
+        } else if let record = seen.activeStandby {
+            startUserPass(seen, record, at: nil)
         }
         await publishUsers(seen, obstacle: obstacle)
     }
 
-    private func startUserPass(_ seen: Observation, _ record: ClusterRecord, at url: String) {
+    /// - Parameter url: Nil for a standby, where the pass only writes credentials.
+    private func startUserPass(_ seen: Observation, _ record: ClusterRecord, at url: String?) {
         guard let state = userState, let idle = state.reconciler else { return }
+        var sourceUsers: [String]?
+        if url == nil {
+            sourceUsers = seen.users.valid.map(\.name).filter { record.sourceManages(user: $0) }
+        }
         let inputs = UserState.Inputs(
             users: seen.users.all.map(\.withoutStatus),
             isComplete: seen.users.isComplete,
             clusterID: record.clusterID,
             isEnabled: seen.auth?.isEnabled,
             certificates: seen.certificates,
-            endpoints: state.ports.store.endpoints(of: record)
+            endpoints: state.ports.store.endpoints(of: record),
+            sourceUsers: sourceUsers
         )
         if let last = state.last, last.inputs == inputs, seen.now.monotonic < last.nextAt { return }
         userState?.reconciler = nil
         background {
             var reconciler = idle
-            await reconciler.reconcile(seen, record, at: url)
+            if let url {
+                await reconciler.reconcile(seen, record, at: url)
+            } else {
+                await reconciler.prepare(seen.users, record)
+            }
             await self.userPassEnded(reconciler, inputs)
         }
     }
@@ -170,6 +184,7 @@ extension ClusterWorker {
 
     private func publishUsers(_ seen: Observation, obstacle: UserReconciler.Problem?) async {
         guard let state = userState else { return }
+        let isStandby = seen.activeStandby != nil
         var usernames: Set<String> = []
         let users = seen.users.all.map { declared -> UserResource in
             var user = declared
@@ -179,7 +194,9 @@ extension ClusterWorker {
             let isFirst = usernames.insert(user.name).inserted
             status.restore = isFirst ? seen.rewindStatus(of: user) : nil
             let result = state.results[name].flatMap { $0.spec == user.spec ? $0 : nil }
-            if let problem = user.refusal ?? obstacle {
+            // A standby's result says how far the credentials are.
+            let blocker: UserReconciler.Problem? = isStandby && result != nil ? nil : obstacle
+            if let problem = user.refusal ?? blocker {
                 status.update(for: user, problem, at: seen.now.wall)
             } else if let result {
                 status.update(for: user, result.problem, at: seen.now.wall)
@@ -205,6 +222,13 @@ extension ClusterWorker {
 }
 
 extension Observation {
+    /// The record of a standby that is not paused, down or being deleted.
+    fileprivate var activeStandby: ClusterRecord? {
+        guard case .read(let known) = record, known.isStandby, known.desired == .up, !spec.paused
+        else { return nil }
+        return known
+    }
+
     /// Why no user can be changed now.
     fileprivate var obstacleToUsers: UserReconciler.Problem? {
         if let obstacle = obstacle(to: .users) { return obstacle }

@@ -7,9 +7,12 @@ struct CredentialsWriter: Sendable {
     let certificates: (any Certificates)?
 
     /// Returns the password once it is stored, so that etcd never has one that is lost.
+    ///
+    /// - Parameter withCertificate: False leaves out the certificate in the user's name.
     func update(
         _ user: UserResource,
         in record: ClusterRecord,
+        withCertificate: Bool = true,
         at now: Timestamp
     ) async throws(OperatorError) -> String {
         let held = try await store.credentials(of: user)
@@ -23,6 +26,7 @@ struct CredentialsWriter: Sendable {
                 in: record,
                 at: now
             )
+            if !withCertificate { (wanted.files["tls.crt"], wanted.files["tls.key"]) = (nil, nil) }
         }
         let password: String
         if user.spec.password != .init() {

@@ -83,6 +83,58 @@ struct UserReconciler: Sendable {
         }
     }
 
+    /// Writes a standby's credentials ahead of its promotion, without a request to etcd. Every
+    /// valid user gets a problem, because none can log in yet.
+    mutating func prepare(_ users: DeclaredUsers, _ record: ClusterRecord) async {
+        (problems, isUnfinished) = ([:], false)
+        noteDeclarations(users)
+        for user in users.valid {
+            let message = await writeInAdvance(user, record)
+            problems[user.name] = (reason: Reason.notServing, message: message)
+        }
+        guard users.isComplete else { return }
+        for name in dueForDeletion {
+            await removeCredentials(of: name)
+            vanishedAt[name] = nil
+        }
+        if vanishedAt.values.contains(where: { $0 != nil }) { isUnfinished = true }
+    }
+
+    /// Returns the message for the user's status.
+    private mutating func writeInAdvance(_ user: UserResource, _ record: ClusterRecord) async
+        -> String
+    {
+        if let conflict = UserObservation().conflict(over: user.name) { return conflict }
+        // Any other name may be an administrator's, whose certificate would grant root.
+        let isManaged = record.sourceManages(user: user.name)
+        do throws(OperatorError) {
+            let now = clocks.wallNow()
+            _ = try await writer.update(user, in: record, withCertificate: isManaged, at: now)
+        } catch {
+            isUnfinished = true
+            return "cannot write the credentials ahead of the standby's promotion: \(error)"
+        }
+        let ready = "the credentials are ready, and take effect with the standby's promotion"
+        if isManaged || record.tlsSpec?.mode != .auto { return ready }
+        return "\(ready); the client certificate follows then, because the source's last backup "
+            + "does not list \(user.name) as a declared user"
+    }
+
+    /// The users whose declarations have been gone for long enough. Sorted.
+    private var dueForDeletion: [String] {
+        let now = clocks.monotonicNow()
+        let vanished: [String: Duration] = vanishedAt.compactMapValues { $0 }
+        return vanished.filter { now - $0.value >= Self.deletionDelay }.keys.sorted()
+    }
+
+    private mutating func removeCredentials(of name: String) async {
+        do throws(OperatorError) {
+            try await ports.store.removeCredentials(of: name)
+        } catch {
+            messages.append("cannot remove the credentials of \(name): \(error)")
+        }
+    }
+
     private mutating func noteDeclarations(_ users: DeclaredUsers) {
         let now = clocks.monotonicNow()
         for (name, since) in vanishedAt where since == nil { vanishedAt[name] = now }
@@ -122,9 +174,8 @@ struct UserReconciler: Sendable {
         at url: String
     ) async throws(MemberError) {
         guard users.isComplete, !hasSwept else { return }
-        let now = clocks.monotonicNow()
-        let due = vanishedAt.compactMapValues { $0 }.filter { now - $0.value >= Self.deletionDelay }
-        let kept = Set(vanishedAt.keys).subtracting(due.keys)
+        let due = dueForDeletion
+        let kept = Set(vanishedAt.keys).subtracting(due)
         var spared: [String] = []
         for name in try await ports.requests.managedUsers(at: url) where !kept.contains(name) {
             let found = try await ports.requests.observe(user: name, password: nil, at: url)
@@ -137,14 +188,10 @@ struct UserReconciler: Sendable {
             let account = Account(name: name, password: "")
             try await perform(found.changes(toRemove: name), .delete, account, at: url)
             messages.append("deleted user \(name), which is not declared; its keys are kept")
-            do throws(OperatorError) {
-                try await ports.store.removeCredentials(of: name)
-            } catch {
-                messages.append("cannot remove the credentials of \(name): \(error)")
-            }
+            await removeCredentials(of: name)
         }
         inherited = spared.sorted()
-        for name in due.keys { (vanishedAt[name], checked[name], assumed[name]) = (nil, nil, nil) }
+        for name in due { (vanishedAt[name], checked[name], assumed[name]) = (nil, nil, nil) }
         hasSwept = kept.count == Set(users.all.map(\.name)).count
         isUnfinished = !hasSwept
     }

@@ -10,6 +10,8 @@ package final class UserSecrets: UserStore {
     private let runtime: PodRuntime
     /// The last status that was written, by the EtcdUser's UID.
     private let written = Mutex<[String: UserStatus]>([:])
+    /// The name of the Secret that was last read or saved, by the EtcdUser's UID.
+    private let existing = Mutex<[String: String]>([:])
 
     package init(_ runtime: PodRuntime) {
         self.runtime = runtime
@@ -29,6 +31,7 @@ package final class UserSecrets: UserStore {
     package func credentials(of user: UserResource) async throws(OperatorError) -> UserCredentials?
     {
         guard let secret = try await read(user) else { return nil }
+        existing.withLock { $0[user.metadata.uid] = user.secretName }
         var files: [String: String] = [:]
         for key in secret["data"].fields.keys { files[key] = secret.secretText(key) }
         return UserCredentials(files: files, rotation: secret.annotations[MetadataKey.rotation])
@@ -59,6 +62,7 @@ package final class UserSecrets: UserStore {
                 try await runtime.context.api.update(.secrets, secret)
             }
         }
+        existing.withLock { $0[user.metadata.uid] = user.secretName }
     }
 
     /// Kubernetes deletes the Secret with its owner.
@@ -67,9 +71,10 @@ package final class UserSecrets: UserStore {
     package func publish(_ users: [UserResource]) async throws(OperatorError) {
         let uids = Set(users.map(\.metadata.uid))
         written.withLock { all in all = all.filter { uids.contains($0.key) } }
+        existing.withLock { all in all = all.filter { uids.contains($0.key) } }
+        let secretNames = existing.withLock { $0 }
         for var user in users where user.status?.ready != nil {
-            let secretName = user.secretName
-            if user.status?.ready?.status == .true { user.status?.secretName = secretName }
+            if let name = secretNames[user.metadata.uid] { user.status?.secretName = name }
             let (uid, status) = (user.metadata.uid, user.status)
             if written.withLock({ $0[uid] }) == status { continue }
             try await user.publishStatus(to: runtime.context.api)
