@@ -31,6 +31,8 @@ package final class ConfigMapRecords: Records {
         var firstRevisions = RecordRevisions()
         var rollback: String?
         var declared = ClusterSpec()
+        /// The node on which each member's or seed's Pod was last observed.
+        var podNodes: [String: String] = [:]
     }
 
     private static let checkInterval = Duration.seconds(30)
@@ -77,7 +79,7 @@ package final class ConfigMapRecords: Records {
     /// Nil until the record is loaded or created.
     var loaded: ClusterRecord? { contents?.record }
 
-    /// The node on which each member was last started.
+    /// The node on which each member was last started. Until a seed starts, the node of its Pod.
     package var nodes: [String: String] { contents?.nodes ?? [:] }
 
     /// Another operator has taken the record over, and this one can never write it again.
@@ -109,8 +111,27 @@ package final class ConfigMapRecords: Records {
             )
             return try await claim(first)
         }
+        // A seed counts as launched before its first start, and could not be fenced without a node.
+        let observed = state.withLock { $0.podNodes }
+        for member in record.members where member.launched && changed.nodes[member.name] == nil {
+            // A member that was launched earlier may have run on another node than its Pod's.
+            if changed.record.member(member.name)?.launched == true { continue }
+            changed.nodes[member.name] = observed[member.name]
+        }
         changed.record = record
         try await replace(with: changed)
+    }
+
+    /// The save that marks the member as launched stores this node. Nothing is written here, so
+    /// background steps may call it.
+    func notePod(of member: String, on node: String) {
+        state.withLock { $0.podNodes[member] = node }
+    }
+
+    func forgetPods(allBut names: Set<String>) {
+        state.withLock { state in
+            state.podNodes = state.podNodes.filter { names.contains($0.key) }
+        }
     }
 
     /// Replaces `nodes`, and returns once that is durable.

@@ -31,6 +31,7 @@ final class MemberAgents: Sendable {
 
     func forget(allBut names: Set<String>) {
         entries.withLock { all in all = all.filter { names.contains($0.key) } }
+        records.forgetPods(allBut: names)
     }
 
     // MARK: - Observing
@@ -38,6 +39,7 @@ final class MemberAgents: Sendable {
     /// Updates the member's entry from its objects and its agent.
     func inspect(_ name: String, in record: ClusterRecord) async {
         var evidence = await readObjects(of: name, in: record)
+        if let node = evidence.pod?.nodeName { records.notePod(of: name, on: node) }
         if evidence.readError == nil, let pod = evidence.pod {
             do throws(OperatorError) {
                 let agent = try connect(to: pod)
