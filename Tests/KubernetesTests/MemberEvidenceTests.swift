@@ -142,6 +142,13 @@ import Testing
         #expect(found?.message.contains("spec.pod.resources") == true)
     }
 
+    @Test func `only a known node is reported as not ready`() {
+        var evidence = launched()
+        #expect(absence(evidence)?.message.contains("its last node is unknown") == true)
+        evidence.lastNode = NodeView(node(ready: false))
+        #expect(absence(evidence)?.message.contains("its last node is not ready") == true)
+    }
+
     @Test func `a deleted node is named as such`() {
         var evidence = launched()
         evidence.deletedNode = "node1"

@@ -13,7 +13,7 @@ package struct MemberEvidence: Sendable {
     package var claim: ClaimView?
     /// The Pod's node.
     package var node: NodeView?
-    /// The node on which the member was last started. Read only if its PVC is absent or lost.
+    /// Its entry in `ConfigMapRecords.nodes`. Read only if its PVC is absent or lost.
     package var lastNode: NodeView?
     /// The name of that node, if its Node object no longer exists.
     package var deletedNode: String?
@@ -131,7 +131,8 @@ package struct MemberEvidence: Sendable {
             return Absence("its Pod is terminating", isTransient: !isLate)
         }
         if isLaunched, hasNoVolume {
-            let node = deletedNode.map { "\($0) was deleted" } ?? "is not ready"
+            let unproven = lastNode == nil ? "is unknown" : "is not ready"
+            let node = deletedNode.map { "\($0) was deleted" } ?? unproven
             let cause = pod == nil ? "its last node \(node)" : "its Pod still exists"
             var absence = possiblyLost(
                 "its PVC is deleted or lost, but it may be running: \(cause)"
