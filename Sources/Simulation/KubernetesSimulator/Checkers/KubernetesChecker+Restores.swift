@@ -1,3 +1,4 @@
+import KubernetesAPI
 import OperatorSimulator
 import Planning
 import SimulationKit
@@ -12,6 +13,18 @@ extension KubernetesChecker {
             default: break
             }
         }
+    }
+
+    /// A seed without a node could never be fenced. The cluster would still converge, because the
+    /// simulated user declares every destroyed member lost.
+    func operatorSaved(record new: Object, over old: Object) {
+        guard let record = world.record, record.recovery?.phase == .retiring,
+            new["data", "epoch"] == old["data", "epoch"],
+            old.clusterRecord?.recovery?.phase == .building, let seed = record.members.first
+        else { return }
+        let nodes: String = new["data", "nodes"].stringValue ?? ""
+        if nodes.contains("\"\(seed.name)\"") { return }
+        report(Self.convergence, "the record has \(seed.name) as launched, but not its node")
     }
 
     /// Returns whether this first member of a new cluster has a restore's snapshot. A second run of

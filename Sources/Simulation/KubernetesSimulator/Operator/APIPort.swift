@@ -64,6 +64,9 @@ struct APIPort: APIServer {
             throw error
         }
         trace(request)
+        if request.resource == .configMaps, request.name == KubernetesWorld.recordName, let before {
+            world.checker.operatorSaved(record: response, over: before)
+        }
         if request.resource == .statefulSets, before?["spec"] != response["spec"],
             let statefulSet = world.statefulSet
         {
