@@ -53,3 +53,31 @@ struct ScenarioSecrets: Sendable {
         )
     }
 }
+
+/// What an application that mounts an EtcdUser's Secret sees at one moment, without TLS.
+struct ScenarioLogin: Equatable, Sendable {
+    let endpoint: String
+    let user: EtcdUser
+
+    /// Throws if the Secret does not exist or is incomplete.
+    init(of name: String, in namespace: ScenarioNamespace) async throws {
+        let template = "{.data.endpoints} {.data.username} {.data.password}"
+        let output = try await namespace.get("secret/\(name)-etcd", template)
+        let values: [String] = output.split(separator: " ")
+            .compactMap { Data(base64Encoded: String($0)) }
+            .map { String(decoding: $0, as: UTF8.self) }
+        guard values.count == 3 else {
+            throw ScenarioFailure("Secret \(name)-etcd lacks endpoints, username or password")
+        }
+        endpoint = values[0]
+        user = EtcdUser(name: values[1], password: values[2])
+    }
+
+    func client() -> EtcdClient {
+        EtcdClient(
+            endpoint: endpoint,
+            group: MultiThreadedEventLoopGroup.singleton,
+            user: { [user] in user }
+        )
+    }
+}

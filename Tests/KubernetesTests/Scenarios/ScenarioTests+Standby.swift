@@ -56,7 +56,8 @@ extension ScenarioTests {
         }
     }
 
-    private static func secret(_ accessKey: String, _ secretKey: String) -> String {
+    /// The Secret `s3`, as a document that another can follow.
+    static func secret(_ accessKey: String, _ secretKey: String) -> String {
         """
         apiVersion: v1
         kind: Secret

@@ -8,16 +8,24 @@ import TestKit
 
 /// Writes numbered keys through a cluster's Service and remembers which were acknowledged.
 final class ScenarioWriter: Sendable {
-    private let namespace: ScenarioNamespace
+    private let namespace: Mutex<ScenarioNamespace>
     private let followsSecrets: Bool
+    private let user: String?
     private let connections = Mutex(0)
+    private let attempts = Mutex(0)
     private let acknowledged = Mutex<[String]>([])
 
-    /// - Parameter followsSecrets: Connect with the certificate and password that exist by then.
-    init(in namespace: ScenarioNamespace, followsSecrets: Bool) {
-        self.namespace = namespace
+    /// - Parameters:
+    ///   - followsSecrets: Connect with the certificate and password that exist by then.
+    ///   - user: An EtcdUser to log in as, every few seconds, with what its Secret holds by then.
+    init(in namespace: ScenarioNamespace, followsSecrets: Bool = false, user: String? = nil) {
+        self.namespace = Mutex(namespace)
         self.followsSecrets = followsSecrets
+        self.user = user
     }
+
+    /// The next connection goes to the cluster in this namespace.
+    func move(to other: ScenarioNamespace) { namespace.withLock { $0 = other } }
 
     var count: Int { acknowledged.withLock { $0.count } }
 
@@ -27,17 +35,32 @@ final class ScenarioWriter: Sendable {
     /// When each key was acknowledged.
     let times = Mutex<[String: ContinuousClock.Instant]>([:])
 
+    /// When each write began whose login was rejected for a wrong name or password.
+    let rejections = Mutex<[ContinuousClock.Instant]>([])
+
+    /// Stops expecting these writes.
+    func forget(_ lost: Set<String>) {
+        acknowledged.withLock { keys in keys.removeAll { lost.contains($0) } }
+    }
+
     /// Stops expecting the writes that were acknowledged after the first `count`, up to now.
     func forget(after count: Int) {
         acknowledged.withLock { $0.removeLast($0.count - count) }
     }
 
-    /// Writes about 20 keys per second until the task is canceled.
+    /// Writes about 20 keys per second until the task is canceled. Another run continues the count.
     func run() async {
         var client = await connect()
-        var number = 0
         while !Task.isCancelled {
-            number += 1
+            let number = attempts.withLock { count -> Int in
+                count += 1
+                return count
+            }
+            if user != nil, number % 40 == 0 {
+                discard(client)
+                client = await connect()
+            }
+            let start = ContinuousClock.now
             let key = "key-\(number)"
             var request = PutRequest()
             request.key = Data(key.utf8)
@@ -47,6 +70,9 @@ final class ScenarioWriter: Sendable {
                 times.withLock { $0[key] = .now }
                 acknowledged.withLock { $0.append(key) }
             } catch {
+                if "\(error)".contains("authentication failed") {
+                    rejections.withLock { $0.append(start) }
+                }
                 // A connection to a dead node stays open, so let the Service choose again.
                 discard(client)
                 client = await connect()
@@ -61,6 +87,15 @@ final class ScenarioWriter: Sendable {
         let before = count
         try await eventually("a write is acknowledged", within: .seconds(60)) { count > before }
         let expected = acknowledged.withLock { $0 }
+        let found = try await storedKeys()
+        let lost = expected.filter { !found.contains($0) }
+        if let first = lost.first {
+            throw ScenarioFailure("\(lost.count) acknowledged writes are lost, first \(first)")
+        }
+    }
+
+    /// The keys that the cluster has with the value that was written.
+    func storedKeys() async throws -> Set<String> {
         var request = RangeRequest()
         request.key = Data("key-".utf8)
         request.rangeEnd = Data("key.".utf8)
@@ -74,13 +109,14 @@ final class ScenarioWriter: Sendable {
             }
             return true
         }
-        let lost = expected.filter { !found.contains($0) }
-        if let first = lost.first {
-            throw ScenarioFailure("\(lost.count) acknowledged writes are lost, first \(first)")
-        }
+        return found
     }
 
     private func connect() async -> EtcdClient {
+        let namespace: ScenarioNamespace = self.namespace.withLock { $0 }
+        if let user, let login = try? await ScenarioLogin(of: user, in: namespace) {
+            return login.client()
+        }
         let number = connections.withLock { count -> Int in
             count += 1
             return count
