@@ -1843,6 +1843,11 @@ spec:
                         pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(/[a-z0-9]([a-z0-9-]*[a-z0-9])?)?$
                         maxLength: 127
                         description: Cluster that the backup belongs to, as NAME or NAMESPACE/NAME. Defaults to this cluster. If this operator manages that cluster, the backup is read from that cluster's backup store; otherwise, and always on Kubernetes, from this cluster's.
+                      timeline:
+                        type: string
+                        pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                        maxLength: 63
+                        description: The timeline that latest refers to, as shown by `backup list`. Defaults to the cluster's own, or else to the one that no other has replaced.
                       file:
                         type: string
                         pattern: ^[^\x00]+$
@@ -1878,6 +1883,8 @@ spec:
                   message: id and exactly one of from.backup, from.file and from.url are required
                 - rule: '!has(self.from) || !has(self.from.cluster) || has(self.from.backup)'
                   message: from.cluster requires from.backup
+                - rule: '!has(self.from) || !has(self.from.timeline) || (has(self.from.backup) && self.from.backup == ''latest'')'
+                  message: 'from.timeline requires from.backup: latest'
                 - rule: '!has(self.to) || (!has(self.to.time) && !has(self.to.revision)) || (has(self.to.time) != has(self.to.revision) && has(self.from) && has(self.from.backup))'
                   message: 'to requires exactly one of time and revision, and from.backup: latest'
               standby:
@@ -2170,6 +2177,296 @@ spec:
                       message: azure must not be set together with file or s3 or pvc
                     - rule: '!has(self.gcs) || (!has(self.file) && !has(self.s3) && !has(self.pvc) && !has(self.azure))'
                       message: gcs must not be set together with file or s3 or pvc or azure
+                  secondary:
+                    type: object
+                    description: The source's second store, so that the standby can follow while either is gone.
+                    properties:
+                      store:
+                        type: object
+                        description: It is only read. Defaults to spec.backup.secondary.store, unless spec.standby.store is set.
+                        properties:
+                          file:
+                            type: object
+                            description: Stores backups in a directory, ideally on another disk or a network file system.
+                            properties:
+                              path:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Directory that holds the backups. A relative path is resolved against the directory of the spec file.
+                            x-kubernetes-validations:
+                            - rule: has(self.path)
+                              message: path is required
+                          s3:
+                            type: object
+                            description: Stores backups in a bucket of Amazon S3 or an S3-compatible service.
+                            properties:
+                              bucket:
+                                type: string
+                                maxLength: 4096
+                                description: Name of the bucket.
+                              prefix:
+                                type: string
+                                maxLength: 4096
+                                description: Prefix for all object keys, such as clusters/etcd.
+                              region:
+                                type: string
+                                maxLength: 4096
+                                description: Region of the bucket. Use us-east-1 if the service has no regions.
+                              endpoint:
+                                type: string
+                                pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                                maxLength: 268
+                                description: URL of the S3 service, such as https://minio.example.com:9000. Defaults to AWS.
+                              addressing:
+                                type: string
+                                enum:
+                                - Path
+                                - VirtualHost
+                                description: S3 addressing style. Path (the default) puts the bucket name in the URL path. VirtualHost puts it in the host name.
+                              caFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                              credentialsFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a file in the format of ~/.aws/credentials. If unset, credentials come from AWS_ACCESS_KEY_ID and related environment variables, a web identity token, the files in ~/.aws, or the container or instance metadata service.
+                              profile:
+                                type: string
+                                maxLength: 4096
+                                description: Profile to read from credentialsFile, or without that file from ~/.aws/credentials and ~/.aws/config. Takes precedence over credentials in the environment.
+                              serverSideEncryption:
+                                type: string
+                                enum:
+                                - AES256
+                                - aws:kms
+                                description: Server-side encryption to request for every upload. Defaults to the bucket's setting.
+                              kmsKeyId:
+                                type: string
+                                maxLength: 4096
+                                description: ID or ARN of the KMS key for serverSideEncryption aws:kms. Defaults to the AWS managed key.
+                              caSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of caFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds the CA certificates of the endpoint, as PEM.
+                                x-kubernetes-validations:
+                                - rule: has(self.name) && has(self.key)
+                                  message: name and key are required
+                              credentialsSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of credentialsFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds a file in the format of ~/.aws/credentials. If unset, the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN are used.
+                                x-kubernetes-validations:
+                                - rule: has(self.name)
+                                  message: name is required
+                            x-kubernetes-validations:
+                            - rule: has(self.bucket) && has(self.region) && self.bucket != '' && self.region != ''
+                              message: bucket and region are required
+                            - rule: '!has(self.bucket) || (self.bucket.matches(''^[A-Za-z0-9._:-]*$'') && self.bucket != ''.'' && self.bucket != ''..'')'
+                              message: bucket must be a bucket name, without a scheme or a path
+                            - rule: '!has(self.kmsKeyId) || (has(self.serverSideEncryption) && self.serverSideEncryption == ''aws:kms'')'
+                              message: kmsKeyId requires serverSideEncryption aws:kms
+                            - rule: '!has(self.profile) || !has(self.credentialsSecretRef) || has(self.credentialsSecretRef.key)'
+                              message: profile requires credentialsSecretRef.key
+                            - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                              message: prefix must not have . or .. as a path segment
+                          pvc:
+                            type: object
+                            description: Kubernetes only. Stores backups on a PersistentVolumeClaim, ideally ReadWriteMany.
+                            properties:
+                              claimName:
+                                type: string
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                maxLength: 253
+                                description: Name of an existing claim in the cluster's namespace.
+                              path:
+                                type: string
+                                maxLength: 4096
+                                description: Directory on the volume. Defaults to its root.
+                            x-kubernetes-validations:
+                            - rule: has(self.claimName)
+                              message: claimName is required
+                            - rule: '!has(self.path) || !self.path.matches(''(^|/)[.][.]?(/|$)'')'
+                              message: path must not have . or .. as a segment
+                          azure:
+                            type: object
+                            description: Stores backups in a container of Azure Blob Storage.
+                            properties:
+                              account:
+                                type: string
+                                maxLength: 4096
+                                description: Name of the storage account.
+                              container:
+                                type: string
+                                maxLength: 4096
+                                description: Name of the container.
+                              prefix:
+                                type: string
+                                maxLength: 4096
+                                description: Prefix for all blob names, such as clusters/etcd.
+                              endpoint:
+                                type: string
+                                pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                                maxLength: 268
+                                description: URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                              caFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                              credentialsFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a file of NAME=VALUE lines that sets AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING. If unset, credentials come from those environment variables, or else from workload identity.
+                              caSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of caFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds the CA certificates of the endpoint, as PEM.
+                                x-kubernetes-validations:
+                                - rule: has(self.name) && has(self.key)
+                                  message: name and key are required
+                              credentialsSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of credentialsFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds a file in the format of credentialsFile. If unset, the Secret must have the key AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING, or etcd-druid's storageKey.
+                                x-kubernetes-validations:
+                                - rule: has(self.name)
+                                  message: name is required
+                            x-kubernetes-validations:
+                            - rule: has(self.account) && has(self.container)
+                              message: account and container are required
+                            - rule: '!has(self.account) || (self.account.matches(''^[a-z0-9]{3,24}$''))'
+                              message: account must be a name of 3 to 24 lowercase letters and digits
+                            - rule: '!has(self.container) || (self.container.matches(''^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$'') && !self.container.contains(''--''))'
+                              message: container must be a name of 3 to 63 lowercase letters and digits, with single hyphens between them
+                            - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                              message: prefix must not have . or .. as a path segment
+                          gcs:
+                            type: object
+                            description: Stores backups in a bucket of Google Cloud Storage.
+                            properties:
+                              bucket:
+                                type: string
+                                maxLength: 4096
+                                description: Name of the bucket.
+                              prefix:
+                                type: string
+                                maxLength: 4096
+                                description: Prefix for all object names, such as clusters/etcd.
+                              endpoint:
+                                type: string
+                                pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[A-Za-z0-9._:\[\]-]+(/([A-Za-z0-9_-][A-Za-z0-9._-]*)?)*\s*$
+                                maxLength: 268
+                                description: URL of the service. Defaults to https://storage.googleapis.com.
+                              caFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a PEM file with the CA certificates used to verify the endpoint. Defaults to the system's CA certificates.
+                              credentialsFile:
+                                type: string
+                                pattern: ^[^\x00]+$
+                                maxLength: 4095
+                                description: Path to a JSON file with a service account key or an external account. If unset, credentials come from the file named by GOOGLE_APPLICATION_CREDENTIALS, or else from the metadata server, as with workload identity on GKE.
+                              caSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of caFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds the CA certificates of the endpoint, as PEM.
+                                x-kubernetes-validations:
+                                - rule: has(self.name) && has(self.key)
+                                  message: name and key are required
+                              credentialsSecretRef:
+                                type: object
+                                description: Kubernetes only. A Secret in place of credentialsFile.
+                                properties:
+                                  name:
+                                    type: string
+                                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                    maxLength: 253
+                                    description: Name of a Secret in the cluster's namespace.
+                                  key:
+                                    type: string
+                                    pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                                    maxLength: 253
+                                    description: Key that holds a file in the format of credentialsFile.
+                                x-kubernetes-validations:
+                                - rule: has(self.name) && has(self.key)
+                                  message: name and key are required
+                            x-kubernetes-validations:
+                            - rule: has(self.bucket)
+                              message: bucket is required
+                            - rule: '!has(self.bucket) || (self.bucket.matches(''^[a-z0-9][a-z0-9._-]{1,220}[a-z0-9]$''))'
+                              message: bucket must be a name of 3 to 222 lowercase letters, digits, hyphens, underscores and dots, starting and ending with a letter or digit
+                            - rule: '!has(self.prefix) || !self.prefix.matches(''(^|/)[.][.]?(/|$)'')'
+                              message: prefix must not have . or .. as a path segment
+                        x-kubernetes-validations:
+                        - rule: '!has(self.s3) || (!has(self.file))'
+                          message: s3 must not be set together with file
+                        - rule: '!has(self.pvc) || (!has(self.file) && !has(self.s3))'
+                          message: pvc must not be set together with file or s3
+                        - rule: '!has(self.azure) || (!has(self.file) && !has(self.s3) && !has(self.pvc))'
+                          message: azure must not be set together with file or s3 or pvc
+                        - rule: '!has(self.gcs) || (!has(self.file) && !has(self.s3) && !has(self.pvc) && !has(self.azure))'
+                          message: gcs must not be set together with file or s3 or pvc or azure
+                  timeline:
+                    type: string
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    maxLength: 63
+                    description: A timeline as shown by `backup list`. The standby follows the cluster that wrote it, even if that replaces the standby's data. Set it only if the status asks you to.
                   encryption:
                     type: object
                     description: The keys of the source's backups. Defaults to spec.backup.encryption.
@@ -2278,7 +2575,7 @@ spec:
                 type: array
                 items:
                   type: string
-                description: Warnings about the spec, such as fields that have no effect, and about volumes that are too small.
+                description: Warnings about the spec, such as fields that have no effect, about volumes that are too small, and about undeclared users that came with a promotion.
                 x-kubernetes-list-type: atomic
               conditions:
                 type: array
@@ -2417,6 +2714,9 @@ spec:
                   store:
                     type: string
                     description: Location of the backup store.
+                  timeline:
+                    type: string
+                    description: Timeline that the cluster writes, as shown by `backup list`.
                   count:
                     type: integer
                     format: int64
@@ -2635,6 +2935,9 @@ spec:
                   source:
                     type: string
                     description: Cluster that is followed.
+                  timeline:
+                    type: string
+                    description: Source's timeline that the data belongs to.
                   backup:
                     type: string
                     description: Full backup that the data is based on.
@@ -2654,6 +2957,9 @@ spec:
                     type: integer
                     format: int64
                     description: Seconds since then. It excludes changes that the source has not uploaded.
+                  message:
+                    type: string
+                    description: Why the standby lags, or what else to know before a promotion.
               restore:
                 type: object
                 description: Status of the most recent spec.restore.

@@ -45,6 +45,11 @@ spec:
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                 maxLength: 63
                 description: Name of an EtcdCluster in the same namespace.
+              username:
+                type: string
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                maxLength: 63
+                description: Name of the user in etcd. Defaults to metadata.name. Changing it deletes the old user.
               permissions:
                 type: array
                 maxItems: 64
@@ -117,7 +122,7 @@ spec:
                 type: string
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                 maxLength: 253
-                description: Secret to write the credentials to. Defaults to <name>-etcd. Kubernetes only.
+                description: Secret to write the credentials to. Defaults to <metadata.name>-etcd. Kubernetes only.
               softLimit:
                 anyOf:
                 - type: integer
