@@ -18,6 +18,7 @@ extension StepRun {
         }
         let now = clocks.wallNow()
         memory.updateStaged(at: now) { data in
+            if data.point?.timeline != point?.timeline { data.synced = nil }
             data.point = point
             guard let update else {
                 data.checked = now

@@ -50,7 +50,9 @@ final class StandbyView {
     var synced: Timestamp? {
         guard let point else { return nil }
         var times: [Timestamp?] = [seen.staged?.synced]
-        if let update = seen.prepared?.standby, update.order.staged?.source == point.source {
+        if let update = seen.prepared?.standby, update.order.staged?.source == point.source,
+            update.order.staged?.timeline == point.timeline
+        {
             times.append(update.order.synced)
             if update.isComplete, update.point == nil, update.order.staged == point {
                 times.append(update.order.asked)
