@@ -117,7 +117,9 @@ package struct StandbyCourse: Hashable, Sendable {
         base = timeline.backups.last
         guard base == nil, let origin = timeline.origin else { return }
         guard case .backup = contents.route(from: origin).start else {
-            warning = warning ?? "timeline \(timeline) has no backup yet"
+            warning =
+                warning ?? contents.unusableData(after: 0, in: timeline)
+                ?? "timeline \(timeline) has no backup yet"
             return
         }
         self.origin = origin
