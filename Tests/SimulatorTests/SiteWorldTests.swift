@@ -15,6 +15,13 @@ import Testing
         }
     }
 
+    /// A standby is sent to a timeline with a gap; a member joins a cluster whose version has risen
+    /// during a rollout; a source's new timeline is not encrypted.
+    @Test(arguments: ["7700131", "7700275", "7700303"])
+    func `rare combinations break no rule`(seed: String) async throws {
+        _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
+    }
+
     /// `FRESH_SITE_SEEDS=n` runs so many.
     @Test(.enabled(if: Fuzz.fresh != nil))
     func `a batch of fresh seeds breaks no rule`() async throws {

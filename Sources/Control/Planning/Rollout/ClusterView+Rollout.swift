@@ -23,10 +23,10 @@ extension ClusterView {
     }
 
     /// A new member gets the rollout's configuration: it joins for a surge, or a healthy voter has
-    /// proven that configuration, or the learner already has it.
+    /// proven that configuration, or the learner already has it, or the last one's version is gone.
     package var joinsWithRollout: Bool {
         guard let rollout = record.rollout, rollout.halted == nil else { return false }
-        return isSurging
+        return isSurging || hasUpgradedAllVoters
             || staying.contains { member in
                 guard member.record.launch != nil else { return false }
                 if member.isJoining { return !record.isLaunchedOtherwise(member.record) }

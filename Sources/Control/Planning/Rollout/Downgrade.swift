@@ -30,6 +30,17 @@ extension ClusterView {
         }
     }
 
+    /// The cluster version may have risen, and then no member can join with the previous engine.
+    var hasUpgradedAllVoters: Bool {
+        guard let rollout = record.rollout, let target = rolloutVersion,
+            rollout.target.spec.engine != record.applied.spec.engine
+        else { return false }
+        return staying.filter(\.votes).allSatisfy { voter in
+            voter.record.launch?.sha256 == rollout.sha256
+                && voter.probe.version.flatMap { EtcdVersion($0) }?.line == target.line
+        }
+    }
+
     private var storageWait: Proposal {
         .wait(
             for: "etcd to lower the storage version",
