@@ -214,38 +214,6 @@ import Testing
         }
     }
 
-    /// Takes what the file `content` of a data directory holds for all of it.
-    private struct CopyingTools: RecoveryTools {
-        let disk: MemoryDisk
-        let found: DatabaseTraits
-
-        func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { found }
-
-        func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
-            !binary.hasSuffix("older")
-        }
-
-        func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
-            #expect(copy.etcd == nil)
-            do throws(DiskError) {
-                let bytes = try disk.read(copy.data + "/content", maxSize: 1 << 20)
-                try disk.replace(copy.folder + "/salvaged.db", with: bytes)
-            } catch {
-                throw OperatorError(.process, error.description)
-            }
-            return Recovery.Salvaged(
-                snapshot: copy.folder + "/salvaged.db",
-                hasHash: true,
-                revision: 7,
-                bump: 0
-            )
-        }
-
-        func restore(_ member: FirstMember) async throws(OperatorError) {
-            throw OperatorError(.process, "nothing is restored here")
-        }
-    }
-
     @Test func `a member's directory is as good as a snapshot, and stays as it is`() async throws {
         let desk = try Desk { $0.activity = .serving }
         let data = "/state/clusters/default/orders/members/trash/1-orders-0/data"

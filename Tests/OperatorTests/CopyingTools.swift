@@ -1,0 +1,38 @@
+import Controller
+import DiskIO
+import Machine
+import Planning
+import StorageDoubles
+import Testing
+
+/// Takes what the file `content` of a data directory holds for all of it.
+struct CopyingTools: RecoveryTools {
+    let disk: MemoryDisk
+    let found: DatabaseTraits
+
+    func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { found }
+
+    func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
+        !binary.hasSuffix("older")
+    }
+
+    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+        #expect(copy.etcd == nil)
+        do throws(DiskError) {
+            let bytes = try disk.read(copy.data + "/content", maxSize: 1 << 20)
+            try disk.replace(copy.folder + "/salvaged.db", with: bytes)
+        } catch {
+            throw OperatorError(.process, error.description)
+        }
+        return Recovery.Salvaged(
+            snapshot: copy.folder + "/salvaged.db",
+            hasHash: true,
+            revision: 7,
+            bump: 0
+        )
+    }
+
+    func restore(_ member: FirstMember) async throws(OperatorError) {
+        throw OperatorError(.process, "nothing is restored here")
+    }
+}
