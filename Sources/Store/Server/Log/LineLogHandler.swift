@@ -24,7 +24,24 @@ package struct LineLogHandler: LogHandler {
     package func log(event: LogEvent) {
         let all = metadata.merging(event.metadata ?? [:]) { _, own in own }
         let time = WallClock.text(milliseconds: WallClock.milliseconds())
-        sink.write(Self.line(event, all, time: time, asJSON: asJSON), level: event.level)
+        let (line, level) = (Self.line(event, all, time: time, asJSON: asJSON), event.level)
+        guard let queue = sink.queue else { return sink.write(line, level: level) }
+        queue.add(bytes: line.utf8.count) { [sink, asJSON] dropped in
+            if dropped > 0 {
+                let notice = LogEvent(
+                    level: .warning,
+                    message: "dropped log lines, because the log could not be written fast enough",
+                    metadata: nil,
+                    source: nil,
+                    file: #fileID,
+                    function: #function,
+                    line: #line
+                )
+                let text = Self.line(notice, ["lines": "\(dropped)"], time: time, asJSON: asJSON)
+                sink.write(text, level: .warning)
+            }
+            sink.write(line, level: level)
+        }
     }
 
     static func line(

@@ -6,6 +6,8 @@ package struct LogSink: Sendable {
     private var streams: [StandardStream] = []
     private var files: [LogFile] = []
     private var journal: String?
+    /// Nil if lines are written at once.
+    private(set) var queue: LogQueue?
 
     /// Writes to standard error.
     package init() {
@@ -13,6 +15,7 @@ package struct LogSink: Sendable {
     }
 
     package init(_ outputs: [LogOutput]) throws(Fatal) {
+        queue = LogQueue()
         do throws(DiskError) {
             for output in outputs {
                 switch output {
@@ -36,6 +39,8 @@ package struct LogSink: Sendable {
             throw Fatal(.configuration, "\(error)", remedy: "correct --log-outputs")
         }
     }
+
+    package func flush() { queue?.flush() }
 
     /// Whether a person who starts the member in a terminal sees none of the log.
     var writesOnlyFiles: Bool { streams.isEmpty && journal == nil }

@@ -68,6 +68,7 @@ package enum Launcher {
         starting.cancel()
         Task {
             await starting.value.stop()
+            sink.flush()
             exit(ExitCode.stopped.rawValue)
         }
         // Whoever asks a second time does not want to wait.
@@ -76,6 +77,7 @@ package enum Launcher {
             "received second signal; exiting immediately",
             metadata: ["signal": "\(second)"]
         )
+        sink.flush()
         exit(ExitCode.stopped.rawValue)
     }
 
@@ -98,7 +100,9 @@ package enum Launcher {
     ) async -> MemberServer {
         @Sendable func fail(_ fatal: Fatal) -> Never {
             if sink.writesOnlyFiles { StandardStream.error.write("etcd-member: \(fatal)\n") }
-            end(with: fatal, logger: logger)
+            logger.critical("\(fatal.description)")
+            sink.flush()
+            exit(fatal.code.rawValue)
         }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let threads = settings.ports.clientThreads
