@@ -29,35 +29,17 @@ import Testing
         writer.stop()
     }
 
-    @Test func `the duration of each sync is reported`() throws {
+    @Test func `the duration of each sync is reported`() async throws {
         let told = Mutex<[Double]>([])
         let disk = MemoryDisk()
         let writer = LogWriter(wal: try makeWAL(on: disk), name: "test") { seconds in
             told.withLock { $0.append(seconds) }
         }
         for index: UInt64 in 1...2 {
-            let isWritten = try writer.writeInline(LogBatch(entries: entries(index...index)))
-            #expect(isWritten)
+            try await writer.write(LogBatch(entries: entries(index...index)))
         }
         writer.stop()
         #expect(told.withLock { $0.count } == 2)
-    }
-
-    @Test func `an idle writer writes inline and a busy one declines`() async throws {
-        let disk = MemoryDisk()
-        let writer = LogWriter(wal: try makeWAL(on: disk), name: "test")
-        #expect(writer.recentSyncSeconds == 0)
-        #expect(try writer.writeInline(LogBatch(entries: entries(1...1))))
-        #expect(writer.recentSyncSeconds > 0)
-        let declined = await withCheckedContinuation { continuation in
-            writer.submit(LogBatch(entries: entries(2...2))) { _ in
-                let isWritten = try? writer.writeInline(LogBatch(entries: entries(3...3)))
-                continuation.resume(returning: isWritten == false)
-            }
-        }
-        #expect(declined)
-        writer.stop()
-        #expect(try openWAL(on: disk).1.entries == entries(1...2))
     }
 
     @Test func `stopping finishes what is queued and refuses what comes later`() async throws {
@@ -77,20 +59,20 @@ import Testing
             late.withLock { $0 = result }
         }
         #expect(throws: WALError.stopped) { try late.withLock { try $0?.get() } }
-        #expect(try !writer.writeInline(LogBatch()))
+
         #expect(try openWAL(on: disk).1.entries == entries(1...50))
     }
 
     @Test func `a batch that need not sync does not, and a marker does`() async throws {
         let disk = MemoryDisk()
         let writer = LogWriter(wal: try makeWAL(on: disk), name: "test")
-        _ = try writer.writeInline(
+        try await writer.write(
             LogBatch(entries: entries(1...20), hardState: state(commit: 0))
         )
         let before = disk.syncs
-        _ = try writer.writeInline(LogBatch(hardState: state(commit: 9), mustSync: false))
+        try await writer.write(LogBatch(hardState: state(commit: 9), mustSync: false))
         #expect(disk.syncs == before)
-        _ = try writer.writeInline(LogBatch(marker: marker(8), mustSync: false))
+        try await writer.write(LogBatch(marker: marker(8), mustSync: false))
         #expect(disk.syncs == before + 1)
         #expect(
             try openWAL(on: disk.afterPowerLoss(seed: 1, tear: .nothing)).1.marker == marker(8)
@@ -102,8 +84,8 @@ import Testing
         let disk = MemoryDisk()
         let writer = LogWriter(wal: try makeWAL(on: disk), name: "test")
         disk.failSync()
-        #expect(throws: WALError.self) {
-            try writer.writeInline(LogBatch(entries: entries(1...1)))
+        await #expect(throws: WALError.self) {
+            try await writer.write(LogBatch(entries: entries(1...1)))
         }
         let failed = await withCheckedContinuation { continuation in
             writer.submit(LogBatch(entries: entries(2...2))) { result in
@@ -122,7 +104,7 @@ import Testing
         let disk = MemoryDisk()
         let writer = LogWriter(wal: try makeWAL(on: disk), name: "test")
         for index: UInt64 in 1...150 {
-            _ = try writer.writeInline(
+            try await writer.write(
                 LogBatch(entries: entries(index...index), hardState: state(commit: index))
             )
         }
@@ -173,5 +155,13 @@ import Testing
         #expect(contents.tornTail == nil)
         let files = try FileDisk().list(directory.path + "/member/wal")
         #expect(files.filter { $0.hasSuffix(".wal") }.count > 3)
+    }
+}
+
+extension LogWriter {
+    fileprivate func write(_ batch: LogBatch) async throws {
+        try await withCheckedThrowingContinuation { continuation in
+            submit(batch) { continuation.resume(with: $0) }
+        }
     }
 }

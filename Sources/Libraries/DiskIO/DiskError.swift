@@ -54,6 +54,12 @@ package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
             ?? "error \(errno)"
     }
 
+    /// The file system was mounted read-only, as the kernel does after an error.
+    package var isReadOnly: Bool { errno == EROFS }
+
+    /// The fault lies with the disk, so that the same call may succeed on another.
+    package var blamesDisk: Bool { kind == .ioFailure || isReadOnly }
+
     package var description: String {
         "cannot \(operation) \(path): \(reason)"
     }

@@ -144,7 +144,7 @@ extension Options {
         world.syncDelay = 0...generator.pick([1, 10, 60])
         world.backendDelay = 1...generator.pick([5, 200])
         world.backendInterval = generator.pick([10, 100, 700])
-        world.inlineWrites = generator.pick([0, 0.5])
+        world.pendingBytes = generator.pick([world.pendingBytes, 64 << 10])
         world.segmentSize = generator.pick([2 << 10, 16 << 10])
         world.entriesPerTurn = generator.pick([1, 3, 1_000])
         if generator.chance(0.75) {
@@ -231,7 +231,7 @@ extension Options: CustomStringConvertible {
                 + " \(observers) observers (watch clients), \(holders) lease holders",
             "faults for \(duration)ms, downtime \(downtime)ms, think time \(thinking)ms",
             "tick \(world.tick)ms, clocks \(Array(world.clocks.prefix(world.members)))",
-            "WAL sync \(world.syncDelay)ms, share of inline writes \(world.inlineWrites)",
+            "WAL sync \(world.syncDelay)ms, at most \(world.pendingBytes) bytes pending",
             "network \(world.network.summary)",
         ]
         for fault in faults.active {

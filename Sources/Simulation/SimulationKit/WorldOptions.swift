@@ -11,8 +11,6 @@ package struct WorldOptions: Sendable {
     package var syncDelay = 1...8
     package var backendDelay = 1...10
     package var backendInterval = 100
-    /// The part of log writes that are made inside the turn.
-    package var inlineWrites = 0.0
     package var segmentSize: Int64 = 64 << 10
     package var snapshotCount: UInt64 = 10_000
     package var catchUpEntries: UInt64 = 5_000

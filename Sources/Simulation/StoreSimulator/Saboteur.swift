@@ -108,8 +108,18 @@ extension Saboteur {
 
     private func slowDisk(_ generator: inout Generator) -> Bool {
         guard let victim = running(&generator) else { return false }
-        let factor = generator.pick([10, 100])
+        let factor = generator.pick([10, 100, 0])
         let time = generator.within(200...5_000)
+        if factor == 0 {
+            // Up to the end of the faults, and sometimes on every machine.
+            let length = time * generator.pick([1, 4, 1_000])
+            let victims = generator.chance(0.1) ? Array(0..<world.machineCount) : [victim]
+            for victim in victims {
+                world.stage.stallDisk(victim, for: length * 1_000)
+                world.stage.note(.fault, victim, 11, 0) { "has a stalled disk for \(length)ms" }
+            }
+            return true
+        }
         world.stage.slowDisk(victim, factor: factor, for: time * 1_000)
         world.stage.note(.fault, victim, 11, UInt64(factor)) {
             "has a disk \(factor) times slower for \(time)ms"

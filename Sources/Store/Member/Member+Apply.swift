@@ -10,7 +10,7 @@ extension Member {
             if let command = unfinishedCommand {
                 run(command, &budget) { keyspace.resume(work: &$0) }
             }
-            while !budget.isSpent, let entry = applyQueue.next() {
+            while !budget.isSpent, !isApplyBlocked, let entry = applyQueue.next() {
                 budget.spend(entry)
                 apply(entry, &budget)
             }
@@ -27,10 +27,7 @@ extension Member {
             entry.index == appliedIndex + 1,
             "cannot apply entry \(entry.index): applied index is \(appliedIndex)"
         )
-        invariant(
-            entry.index <= logWrites.durableIndex,
-            "cannot apply entry \(entry.index): WAL is synced only to \(logWrites.durableIndex)"
-        )
+
         appliedIndex = entry.index
         logCompaction.note(entry)
         switch entry.kind {

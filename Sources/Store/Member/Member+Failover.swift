@@ -19,6 +19,10 @@ struct Failover {
     var silentTicks = 0
     /// The transport has reported a problem with the leader since its last append or heartbeat.
     var isLinkBroken = false
+    /// Other members' proposals that arrived during a change of leader, and since when.
+    var forwarded: [Message] = []
+    var forwardedBytes = 0
+    var forwardedSince: Tick = 0
 }
 
 /// Answers proposals soon after the leader fails, without ever proposing one twice.
@@ -62,6 +66,31 @@ extension Member {
         } else {
             flushProposals()
         }
+    }
+
+    /// Raft drops proposals in this state.
+    private var isBetweenLeaders: Bool { raft.isTransferringLeadership || !hasLeader }
+
+    /// Keeps another member's proposal that Raft would drop, so that a transfer of leadership fails
+    /// no request.
+    func holdsProposal(_ message: Message) -> Bool {
+        guard message.kind == .propose, isBetweenLeaders,
+            failover.forwardedBytes < configuration.limits.pendingBytes / 4
+        else { return false }
+        if failover.forwarded.isEmpty { failover.forwardedSince = now }
+        failover.forwarded.append(message.asTaken)
+        failover.forwardedBytes += message.encodedSize
+        return true
+    }
+
+    /// After an election timeout, Raft gets the proposals even if it drops them.
+    func releaseForwardedProposals() {
+        guard !failover.forwarded.isEmpty,
+            !isBetweenLeaders || now - failover.forwardedSince > configuration.electionTicks
+        else { return }
+        let messages = failover.forwarded
+        (failover.forwarded, failover.forwardedBytes) = ([], 0)
+        for message in messages { step(message) }
     }
 
     /// Must run before a proposal is offered in a new term, and before the silence is reset.

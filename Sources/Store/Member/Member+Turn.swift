@@ -19,6 +19,7 @@ extension Member {
             leases.demoteIfDeposed()
             tendUpkeep()
             flushOrHoldProposals()
+            releaseForwardedProposals()
             beginReadRound()
             settle()
             leases.demoteIfDeposed()
@@ -31,8 +32,10 @@ extension Member {
 
         output.log = commitWaited ? logWrites.takeHeldBack() : logWrites.take()
         commitWaited = false
+        logWrites.stamp(now)
         sealBackendBatch(isDue: backendDue)
-        output.hasMore = !applyQueue.isEmpty || raft.hasReady || hasNewWork
+        releaseBackendBatch()
+        output.hasMore = !applyQueue.isEmpty && !isApplyBlocked || raft.hasReady || hasNewWork
         if applyQueue.isEmpty, keyspace.compactStep() == .working { output.hasMore = true }
         defer { output = Turn() }
         return output
@@ -97,7 +100,16 @@ extension Member {
             return
         }
         backendBatch = (batch.number, appliedIndex)
-        output.backend = batch
+        heldBatch = batch
+    }
+
+    /// The backend must never have an entry that a power loss could take from the log.
+    private func releaseBackendBatch() {
+        guard let batch = heldBatch, let applied = backendBatch?.applied, isStable(applied) else {
+            return
+        }
+        (output.backend, heldBatch) = (batch, nil)
+        slowDisk.backendSince = now
     }
 }
 

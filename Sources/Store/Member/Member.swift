@@ -11,15 +11,15 @@ package import Storage
 ///
 ///     tick, receive, propose, read, logged, committed  ->  Member  ->  turn(): Turn, replies
 ///
-/// An entry's way: propose -> `Turn.log` -> (durable) -> `logged` -> messages, commit -> applied
-/// to the keyspace -> reply -> `Turn.backend` -> (durable) -> `committed`. Only entries durable in
-/// the own log are applied, so the backend can never be ahead of it.
+/// An entry's way: propose -> `Turn.log` -> (durable on a quorum) -> commit -> applied to the
+/// keyspace -> reply -> (durable here) -> `Turn.backend` -> `committed`. The keyspace in memory may
+/// be ahead of this member's log, and the backend never is.
 ///
 /// Replies are called inside `turn` and `tick`; they may call `propose` and `read`, nothing else.
 ///
 /// Where to read on: `Member+Turn` (the loop), `+Proposals`, `+Reads`, `+Apply`, `+Membership`,
 /// `+Upkeep` (what a member does of its own accord), `LeaseManager`, `+Compaction`, `+Snapshots`,
-/// `+Failover`, `Startup` (what is true at start).
+/// `+Failover`, `+SlowDisk`, `Startup` (what is true at start).
 package final class Member {
     package let configuration: MemberConfiguration
     package let keyspace: Keyspace
@@ -76,8 +76,11 @@ package final class Member {
     var logCompaction: LogCompaction
     var installation = SnapshotInstallation()
     var outgoingSnapshots = OutgoingSnapshots()
-    /// The batch that the backend is committing, and the last entry in it.
+    /// The batch that is sealed and not committed yet, and the last entry in it.
     var backendBatch: (number: UInt64, applied: LogIndex)?
+    /// That batch, while it waits for the log to be durable up to its last entry.
+    var heldBatch: WriteBatch?
+    var slowDisk = SlowDisk()
     /// The last entry whose effect is durable in the backend.
     var durableAppliedIndex: LogIndex
 
@@ -121,7 +124,7 @@ package final class Member {
             interval: configuration.snapshotCount
         )
         if state.holdsHigherVersion { logCompaction.raiseBarrier(to: state.applied) }
-        logWrites = LogWrites(durableIndex: log.lastIndex, hardState: log.hardState)
+        logWrites = LogWrites(hardState: log.hardState)
         requestIDs = RequestIDs(
             member: configuration.memberID,
             startMilliseconds: configuration.startMilliseconds
@@ -139,7 +142,7 @@ package final class Member {
         _ configuration: MemberConfiguration,
         _ state: RecoveredState
     ) -> RaftNode.Configuration {
-        RaftNode.Configuration(
+        var raft = RaftNode.Configuration(
             id: configuration.memberID.node,
             log: state.log,
             applied: state.applied,
@@ -149,12 +152,16 @@ package final class Member {
             maxSizePerMessage: 512 << 10,
             maxCommittedSizePerReady: 4 << 20,
             maxUncommittedSize: configuration.limits.pendingBytes,
-            maxInflightMessages: 512,
+            // A follower whose sync is late acknowledges nothing, and serves from this window.
+            maxInflightMessages: 4096,
+            maxInflightBytes: 128 << 20,
             checkQuorum: true,
             preVote: configuration.preVote,
             readOnly: .safe,
             seed: configuration.seed
         )
+        raft.appliesUnstable = true
+        return raft
     }
 }
 
@@ -171,6 +178,7 @@ extension Member {
         repeatReadRound()
         compactByItself()
         compactSurplusLog()
+        watchDisk()
         leases.tick(missed: missed)
         tokens.advance(by: 1 + missed)
         commitWaited = true
@@ -195,6 +203,7 @@ extension Member {
             output.lostUpTo = message.commit
             return
         }
+        if holdsProposal(message) || lacksRoom(for: message) { return }
         step(message.asTaken)
         noteContact(message)
     }

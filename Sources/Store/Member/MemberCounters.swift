@@ -13,6 +13,9 @@ package struct MemberCounters: Sendable {
     package internal(set) var slowReadIndexes = 0
     /// Linearizable reads that timed out or were interrupted by a snapshot.
     package internal(set) var failedReads = 0
+    package internal(set) var slowDiskTransfers = 0
+    /// How often `Member.isBehind` became true.
+    package internal(set) var timesBehind = 0
     package internal(set) var leasesRenewed = 0
     package internal(set) var leasesExpired = 0
 }

@@ -41,7 +41,8 @@ extension Member {
             backendBytesInUse: backend.sizeInUse,
             quotaBytes: quota.limitBytes,
             storageVersion: storageVersion,
-            errors: raft.leader == .none ? ["etcdserver: no leader"] : []
+            errors: (raft.leader == .none ? ["etcdserver: no leader"] : [])
+                + (diskStall.map { ["etcdserver: \($0)"] } ?? [])
         )
     }
 

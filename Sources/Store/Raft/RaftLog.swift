@@ -3,7 +3,7 @@
 ///     applied <= applying <= committed <= lastIndex
 ///
 /// `applying` is what has been handed out to be applied. With asynchronous storage an entry is
-/// handed out only when it is on this node's own disk.
+/// handed out only when it is on this node's own disk, unless `appliesUnstable` is set.
 struct RaftLog {
     private let storage: MemoryLog
     private(set) var unstable: UnstableLog

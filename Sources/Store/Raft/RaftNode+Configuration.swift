@@ -27,6 +27,9 @@ extension RaftNode {
         /// Storage work leaves as messages to the local threads, and their answers come back by
         /// `step`.
         package var asyncStorageWrites: Bool
+        /// With asynchronous storage, committed entries are handed out before they are on this
+        /// node's disk. The owner must not persist their effects beyond `stableIndex`.
+        package var appliesUnstable = false
         /// Of the entries of one append; one entry may be larger.
         package var maxSizePerMessage: Int
         /// Of the committed entries that are handed out and not yet applied.

@@ -42,7 +42,17 @@ extension RaftNode {
         send(message)
     }
 
-    mutating func handleAppend(_ message: Message) {
+    mutating func handleAppend(_ received: Message) {
+        var message = received
+        // A leader keeps probing at one index until it gets a response, which waits for the disk.
+        // The later entries can be applied meanwhile.
+        if configuration.appliesUnstable, message.index < log.committed,
+            message.entries.last?.index ?? .zero > log.committed,
+            let term = log.term(at: log.committed)
+        {
+            message.entries.removeFirst(Int(log.committed.rawValue - message.index.rawValue))
+            (message.index, message.logTerm) = (log.committed, term)
+        }
         if message.index < log.committed {
             // What lies before the commit index agrees with every leader's log.
             send(Message(kind: .appendResponse, to: message.from, index: log.committed))

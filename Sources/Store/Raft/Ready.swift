@@ -39,7 +39,9 @@ extension RaftNode {
     }
 
     /// Without asynchronous storage all that is handed out has been written when it is applied.
-    private var allowsUnstable: Bool { !configuration.asyncStorageWrites }
+    private var allowsUnstable: Bool {
+        !configuration.asyncStorageWrites || configuration.appliesUnstable
+    }
 
     /// Whether `ready()` would return something.
     package var hasReady: Bool {
@@ -102,7 +104,10 @@ extension RaftNode {
 
     /// All that `ready` says has been done. For synchronous mode only.
     package mutating func advance(_ ready: consuming Ready) {
-        invariant(allowsUnstable, "advance() must not be called with asynchronous storage")
+        invariant(
+            !configuration.asyncStorageWrites,
+            "advance() must not be called with asynchronous storage"
+        )
         invariant(
             accepted.isOpen && ready.number == accepted.number,
             """

@@ -44,6 +44,13 @@ extension RaftNode {
     /// The index of the snapshot that was accepted and is not in place yet; nil when there is none.
     package var restoring: LogIndex? { log.unstable.snapshot?.index }
 
+    /// This node's disk has the log up to here, and no write in progress changes that part. Nil
+    /// while a snapshot is not in place.
+    package var stableIndex: LogIndex? { restoring == nil ? log.unstable.offset - 1 : nil }
+
+    /// It leads, and drops proposals until another node has taken over.
+    package var isTransferringLeadership: Bool { leadTransferee != .none }
+
     /// The term of the entry at an index of the log, whether it is on disk or not; nil when it is
     /// compacted away or not there.
     package func logTerm(at index: LogIndex) -> Term? {

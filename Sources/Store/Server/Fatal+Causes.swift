@@ -21,7 +21,9 @@ extension Fatal {
             Fatal(
                 .dataDirectory,
                 "\(error)",
-                remedy: "make the data directory readable and writable"
+                remedy: error.isReadOnly
+                    ? "check the disk (`dmesg`) and how it is mounted"
+                    : "make the data directory readable and writable"
             )
         }
     }

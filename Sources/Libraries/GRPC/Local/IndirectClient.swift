@@ -10,6 +10,7 @@ protocol IndirectClient: AnyObject {
 
     func enqueue(_ response: OutgoingMessage)
     func end(_ status: GRPCStatus)
+    func drainConnection()
     /// A stream has read this many more bytes of its framed requests.
     func consumed(_ count: Int)
 }

@@ -95,6 +95,8 @@ package final class LocalCall: IndirectClient {
 
     func consumed(_ count: Int) {}
 
+    func drainConnection() {}
+
     private func deliverSoon() {
         guard !isDeliveryDue else { return }
         isDeliveryDue = true

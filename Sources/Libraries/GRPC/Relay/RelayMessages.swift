@@ -18,6 +18,7 @@ enum RelayResponse: Sendable {
     case message(slot: Int, OutgoingMessage)
     /// The method has read this many more bytes of framed requests.
     case consumed(slot: Int, Int)
+    case drain(slot: Int)
     /// The last of every call, canceled or not.
     case end(slot: Int, GRPCStatus)
 }

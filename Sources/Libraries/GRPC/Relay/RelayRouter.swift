@@ -97,6 +97,7 @@ package final class RelayRouter: GRPCRouter {
                 if forwarded.unreadBytes < RelayWindow.size {
                     (forwarded.call as? ServerStream)?.resumeReading()
                 }
+            case .drain(let slot): calls[slot]?.call.drainConnection()
             case .end(let slot, let status): calls.remove(slot)?.call.end(status, [:])
             }
         }

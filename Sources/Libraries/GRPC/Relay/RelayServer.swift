@@ -132,6 +132,10 @@ private final class RelayedCall: IndirectClient {
         server.outbox.append(.end(slot: slot, status))
     }
 
+    func drainConnection() {
+        if served != nil { server.outbox.append(.drain(slot: slot)) }
+    }
+
     func wrote(_ total: Int) {
         writtenBytes = total
         (served as? ServerStream)?.onWritable?()

@@ -109,6 +109,12 @@ package class ServerCall {
         notify?()
     }
 
+    /// Asks the client to open a new connection for its next calls. Those in progress go on.
+    package final func drainConnection() {
+        connection?.shutdownGracefully()
+        local?.drainConnection()
+    }
+
     /// Nobody will use the request any more.
     func letGo() {}
 

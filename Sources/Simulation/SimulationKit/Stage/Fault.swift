@@ -18,7 +18,7 @@ package enum Fault: String, CaseIterable, Sendable {
     case isolation
     /// Much of what a machine says is lost.
     case flakyLink
-    /// A disk takes many times as long as usual.
+    /// A disk takes many times as long as usual, or stalls.
     case slowDisk
     /// A sync fails; the process must end, and must not trust what it wrote.
     case failedSync

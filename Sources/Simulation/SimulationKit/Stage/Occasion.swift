@@ -55,6 +55,12 @@ package enum Occasion: String, CaseIterable, Sendable {
     case proposalHeld
     /// A proposal failed before its timeout because its leader was replaced.
     case proposalStranded
+    /// A member applied an entry that only other members had synced.
+    case appliedBeforeSync
+    /// A leader handed over because of its disk.
+    case slowLeaderMoved
+    /// A member with a stalled disk fell behind the others.
+    case clientsSentAway
 
     // What comes about in the operator's world. A step is named after the event by which the
     // operator tells that it has made it.

@@ -26,6 +26,8 @@ package final class Stage {
         /// Disk accesses take so many times as long until then.
         var diskFactor = 1
         var slowUntil = 0
+        /// No disk access finishes before then.
+        var stalledUntil = 0
     }
 
     package let seed: Seed
@@ -187,7 +189,14 @@ extension Stage {
         processes[machine].slowUntil = now + micros
     }
 
+    package func stallDisk(_ machine: Int, for micros: Int) {
+        processes[machine].stalledUntil = now + micros
+    }
+
+    package func isDiskStalled(_ machine: Int) -> Bool { processes[machine].stalledUntil > now }
+
     package func healDisk(_ machine: Int) {
+        processes[machine].stalledUntil = 0
         processes[machine].slowUntil = 0
     }
 

@@ -8,7 +8,8 @@ struct DurableState: Hashable {
     var lastIndex = LogIndex.zero
 }
 
-/// Nothing is applied, and nothing promised to others, before it is durable in the own log.
+/// Nothing reaches the backend, and nothing is promised to others, before it is durable in the own
+/// log. In the core world, nothing is applied before that either.
 enum DurabilityChecker {
     static let name = "durable before applied or promised"
 

@@ -17,13 +17,9 @@ extension World {
             member.appliedIndex.rawValue,
             UInt64(bitPattern: member.keyspace.revision)
         ) { "applied \(member.appliedIndex), revision \(member.keyspace.revision)" }
-        report(
-            DurabilityChecker.check(
-                applied: member.appliedIndex,
-                by: name,
-                machines[index].durable
-            )
-        )
+        if member.appliedIndex > machines[index].durable.lastIndex {
+            stage.count(.appliedBeforeSync)
+        }
         for entry in member.appliedEntries(after: appliedBefore) {
             let known = committed.lastIndex
             report(committed.note(entry, appliedBy: name, in: member.term))

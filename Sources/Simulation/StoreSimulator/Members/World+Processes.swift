@@ -133,7 +133,13 @@ extension World {
         var missed = delay > period ? delay / period : 0
         if machine.countsPast { missed += stage.now / period }
         machine.countsPast = false
+        let counted = member.counters
         if !machine.isReopening { member.tick(missed: missed) }
+        stage.count(
+            .slowLeaderMoved,
+            by: member.counters.slowDiskTransfers - counted.slowDiskTransfers
+        )
+        stage.count(.clientsSentAway, by: member.counters.timesBehind - counted.timesBehind)
         wake(index)
         planTick(index, in: period)
     }
@@ -217,8 +223,7 @@ extension World {
             if !isRunning(index) { return }
         }
         if let batch = turn.backend {
-            let delay = stage.diskDelay(options.backendDelay.micros, on: index)
-            stage.plan(for: index, in: delay) { [unowned self] in commit(batch, on: index) }
+            afterDisk(options.backendDelay, index) { [unowned self] in commit(batch, on: index) }
         }
         if turn.becameReady { readyMembers.append(index) }
         if turn.removedSelf {
@@ -243,19 +248,24 @@ extension World {
                 case .done(let number):
                     logged(number, index)
                 case .needsSync:
-                    if stage.generator.chance(options.inlineWrites) {
+                    afterDisk(options.syncDelay, index) { [unowned self] in
                         sync(index)
-                    } else {
-                        let delay = stage.diskDelay(options.syncDelay.micros, on: index)
-                        stage.plan(for: index, in: delay) { [unowned self] in
-                            sync(index)
-                            write(index)
-                        }
+                        write(index)
                     }
                 }
             } catch {
                 return endProcess(index, "\(error)")
             }
+        }
+    }
+
+    /// Finishes a disk access after its delay, and not during a stall.
+    private func afterDisk(_ delay: ClosedRange<Int>, _ index: Int, _ finish: @escaping () -> Void)
+    {
+        let isStalled = stage.isDiskStalled(index)
+        let micros = isStalled ? 50_000 : stage.diskDelay(delay.micros, on: index)
+        stage.plan(for: index, in: micros) { [unowned self] in
+            if stage.isDiskStalled(index) { afterDisk(delay, index, finish) } else { finish() }
         }
     }
 

@@ -16,6 +16,11 @@ struct ApplyQueue {
         portions.isEmpty
     }
 
+    /// What `next` would return.
+    var first: Entry? {
+        portions.first.flatMap { position < $0.entries.count ? $0.entries[position] : nil }
+    }
+
     /// The next entry; nil at the end of a portion (and of all).
     mutating func next() -> Entry? {
         guard let portion = portions.first, position < portion.entries.count else { return nil }

@@ -14,14 +14,13 @@ import Storage
 struct LogWrites {
     private struct Write {
         let number: UInt64
-        /// The end of the log once this is durable; nil when the write has no entries.
-        let lastIndex: LogIndex?
-        let marker: LogIndex?
+        let byteCount: Int
+        var since: Tick?
         var responses: [Message]
     }
 
-    /// The last entry that is durable in the own log.
-    private(set) var durableIndex: LogIndex
+    /// The size of the entries that are being written.
+    private(set) var byteCount = 0
     private var durableState: HardState
     private var nextNumber: UInt64 = 1
     private var inFlight: [Write] = []
@@ -33,8 +32,7 @@ struct LogWrites {
     private var held: [Message] = []
     private var mustSync = false
 
-    init(durableIndex: LogIndex, hardState: HardState) {
-        self.durableIndex = durableIndex
+    init(hardState: HardState) {
         durableState = hardState
     }
 
@@ -116,14 +114,9 @@ struct LogWrites {
             marker: marker,
             mustSync: mustSync
         )
-        inFlight.append(
-            Write(
-                number: number,
-                lastIndex: entries.last?.index,
-                marker: marker?.index,
-                responses: responses
-            )
-        )
+        let size = entries.reduce(0) { $0 + $1.data.count }
+        byteCount += size
+        inFlight.append(Write(number: number, byteCount: size, responses: responses))
         entries = []
         hardState = nil
         marker = nil
@@ -132,16 +125,22 @@ struct LogWrites {
         return (number, batch)
     }
 
+    /// Notes the time at which the last batch was taken.
+    mutating func stamp(_ now: Tick) {
+        if let last = inFlight.indices.last, inFlight[last].since == nil {
+            inFlight[last].since = now
+        }
+    }
+
+    /// When the oldest batch that is not durable yet was taken.
+    var oldest: Tick? { inFlight.first?.since }
+
     /// All batches up to this number are durable: gives the responses that may go now, in order.
     mutating func logged(_ number: UInt64) -> [Message] {
         invariant(number < nextNumber, "WAL batch \(number) was never submitted")
         let done = inFlight.prefix { $0.number <= number }
         inFlight.removeFirst(done.count)
-        for write in done {
-            // A smaller index is right too: a new leader's entries replaced the end of the log.
-            if let marker = write.marker { durableIndex = max(durableIndex, marker) }
-            if let lastIndex = write.lastIndex { durableIndex = lastIndex }
-        }
+        for write in done { byteCount -= write.byteCount }
         return done.flatMap(\.responses)
     }
 }

@@ -6,7 +6,8 @@ import NIOHTTP1
 /// What a member answers to HTTP/1.1 on its client port: its health, version and metrics.
 ///
 /// `/health` is etcd's JSON; `/livez` and `/readyz` are 3.6's plain texts. A member is live when
-/// it can read its own state, and ready when it is a voter and a linearizable read succeeds.
+/// it can read its own state, and ready when it is a voter, its disk is not stalled, and a
+/// linearizable read succeeds.
 final class HealthEndpoints {
     private let loop: MemberLoop
     private let announced: AnnouncedVersion
@@ -66,7 +67,7 @@ final class HealthEndpoints {
         if query.isOn("serializable") { return reply(Self.document(nil)) }
         guard loop.member.leader != .none else { return reply(Self.document("RAFT NO LEADER")) }
         linearizableRead { error in
-            reply(Self.document(error.map { "RANGE ERROR:\($0.message)" }))
+            reply(Self.document(error.map { "RANGE ERROR:\($0)" }))
         }
     }
 
@@ -77,9 +78,11 @@ final class HealthEndpoints {
         return .error(.serviceUnavailable, text)
     }
 
-    private func linearizableRead(_ done: @escaping (EtcdError?) -> Void) {
-        loop.member.read(done)
-        loop.noteRequest()
+    /// Calls back with the reason for a failure. A read needs no disk, so it would hide a stall.
+    private func linearizableRead(_ done: @escaping (String?) -> Void) {
+        if let stall = loop.member.diskStall { return done(stall) }
+        loop.member.read { done($0?.message) }
+        loop.wake()
     }
 
     // MARK: /livez and /readyz
@@ -141,7 +144,7 @@ final class HealthEndpoints {
         }
         guard wanted.contains(.linearizableRead) else { return finish() }
         linearizableRead { error in
-            note(.linearizableRead, error?.message)
+            note(.linearizableRead, error)
             finish()
         }
     }

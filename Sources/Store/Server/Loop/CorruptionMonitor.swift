@@ -62,7 +62,7 @@ final class CorruptionMonitor {
                         done(nil)
                     }
                 }
-                self.loop.noteRequest()
+                self.loop.wake()
             }
         }
     }

@@ -11,9 +11,9 @@ extension MemberLoop {
     /// Brings into the backend what is applied now; calls back when it is there, or when the member
     /// has come to its end before.
     func flushBackend(_ done: @escaping () -> Void) {
-        guard !isIdle, member.keyspace.pendingOperations > 0 || isCommitting else { return done() }
+        guard !isIdle, member.keyspace.pendingOperations > 0 || isBackendBusy else { return done() }
         // What a commit under way does not have needs a second one.
-        flushes.append((isCommitting ? 2 : 1, done))
+        flushes.append((isBackendBusy ? 2 : 1, done))
         isBackendDue = true
         wake()
     }

@@ -15,6 +15,7 @@ extension MemberLoop {
             return member.snapshotSent(to: peer, failed: true)
         }
         let isStreamed = link.acceptsStreamedSnapshots
+        let bound = NIOLoopBound(self, eventLoop: eventLoop)
         let transfer: SnapshotTransfer
         do throws(BackendError) {
             transfer = SnapshotTransfer(
@@ -26,7 +27,8 @@ extension MemberLoop {
                 dialer: transport.dialer,
                 identity: transport.identity,
                 spool: spool,
-                eventLoop: eventLoop
+                eventLoop: eventLoop,
+                bytesFromPeer: { bound.value.transport.metrics[peer]?.bytesReceived ?? 0 }
             )
         } catch {
             return fail(.backend(error))

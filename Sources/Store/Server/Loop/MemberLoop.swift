@@ -29,6 +29,8 @@ final class MemberLoop {
     var onChanges: (([[Change]]) -> Void)?
     /// Told of `Turn.earlyChanges`, after those.
     var onEarlyChanges: (([Change]) -> Void)?
+    /// Called at each tick while the member is behind because of its disk.
+    var onBehind: (() -> Void)?
     /// Told when the member was opened anew: its keyspace is another one.
     var onReopened: (() -> Void)?
 
@@ -44,8 +46,7 @@ final class MemberLoop {
     private(set) var compactionTimings = CompactionTimings()
     private var backendTimer: Scheduled<Void>?
     var isBackendDue = false
-    /// Requests and messages since the last turn: what would have to wait for an inline sync.
-    private var inputs = 0
+
     /// A commit of the backend is under way.
     private(set) var isCommitting = false
     private var leaderWaiters: [UInt64: (id: MemberID?, done: (Bool) -> Void)] = [:]
@@ -112,6 +113,8 @@ final class MemberLoop {
     var member: Member { replica.member }
     private var log: LogWriter { replica.log }
     var backend: BackendThread { replica.backend }
+    /// A batch is being committed, or waits for the WAL first.
+    var isBackendBusy: Bool { isCommitting || member.holdsBackendBatch }
     var isIdle: Bool { isStopped || installer.isReopening }
 
     func start() {
@@ -181,16 +184,8 @@ final class MemberLoop {
         if !reads.isEmpty { wakeLater() }
     }
 
-    /// A client's request, to be counted before it goes to the member.
-    func noteRequest() {
-        inputs += 1
-        wake()
-    }
-
     func receive(_ message: Message) {
         guard !isIdle else { return }
-        // Heartbeats need no answer from the disk.
-        if message.kind != .heartbeat && message.kind != .heartbeatResponse { inputs += 1 }
         transport.metrics[message.from.member]?.bytesReceived += message.encodedSize
         member.receive(message)
         wake()
@@ -267,7 +262,11 @@ final class MemberLoop {
             return scheduleTick()
         }
         hasPostponedTick = false
-        if !installer.isReopening { member.tick(missed: missedTicks) }
+        if !installer.isReopening {
+            member.noteDefragmentation(isRunning: defragmentation.isCopying)
+            member.tick(missed: missedTicks)
+            if member.isBehind { onBehind?() }
+        }
         missedTicks = 0
         memory.releaseIfDue(at: now, backend: backend)
         wake()
@@ -298,71 +297,46 @@ final class MemberLoop {
 
     private func takeTurn() {
         guard !isIdle else { return }
-        let isQuiet = inputs <= 1
-        inputs = 0
         noticeLateness()
-        while true {
-            let due = isBackendDue && !isCommitting
-            if due { isBackendDue = false }
-            let start = NIODeadline.now()
-            let turn = member.turn(backendDue: due)
-            compactionTimings.noteTurn(since: start, member.keyspace)
-            if let index = turn.lostUpTo { return fail(.lostEntries(upTo: index)) }
-            if !turn.changes.isEmpty { onChanges?(turn.changes) }
-            if !turn.earlyChanges.isEmpty { onEarlyChanges?(turn.earlyChanges) }
-            if turn.membershipChanged {
-                transport.update(member.membership)
-                // An only voter may campaign now and need not wait for a tick.
-                wake()
-            }
-            if !turn.messages.isEmpty { transport.send(turn.messages) }
-            if turn.mustReopen { return reopen() }
-            for message in turn.snapshots { sendSnapshot(message) }
-            if let batch = turn.backend { commit(batch) }
-            if turn.becameReady {
-                onReady?()
-                onReady = nil
-            }
-            if turn.leaderChanged { answerLeaderWaiters() }
-            if let term = turn.settledTerm { leaderRequests.fail(before: term) }
-            if turn.removedSelf { leaveSoon() }
-            let isWritten = turn.log.map { write($0.batch, number: $0.number, isQuiet) } ?? false
-            if let index = turn.releaseLogBefore { release(before: index) }
-            if isStopped { return }
-            if !isWritten {
-                if turn.hasMore { wakeLater() }
-                break
-            }
+        let due = isBackendDue && !isBackendBusy
+        if due { isBackendDue = false }
+        let start = NIODeadline.now()
+        let turn = member.turn(backendDue: due)
+        compactionTimings.noteTurn(since: start, member.keyspace)
+        if let index = turn.lostUpTo { return fail(.lostEntries(upTo: index)) }
+        if let (number, batch) = turn.log { write(batch, number: number) }
+        if !turn.changes.isEmpty { onChanges?(turn.changes) }
+        if !turn.earlyChanges.isEmpty { onEarlyChanges?(turn.earlyChanges) }
+        if turn.membershipChanged {
+            transport.update(member.membership)
+            // An only voter may campaign now and need not wait for a tick.
+            wake()
         }
+        if !turn.messages.isEmpty { transport.send(turn.messages) }
+        if turn.mustReopen { return reopen() }
+        for message in turn.snapshots { sendSnapshot(message) }
+        if let batch = turn.backend { commit(batch) }
+        if turn.becameReady {
+            onReady?()
+            onReady = nil
+        }
+        if turn.leaderChanged { answerLeaderWaiters() }
+        if let term = turn.settledTerm { leaderRequests.fail(before: term) }
+        if turn.removedSelf { leaveSoon() }
+        if let index = turn.releaseLogBefore { release(before: index) }
+        if isStopped { return }
+        if turn.hasMore { wakeLater() }
         performReads()
         answerCompactionWaiters()
         hashCompaction()
         backendSoon()
     }
 
-    /// Hands a batch to the log; true when it is durable already.
-    ///
-    /// A sync on this thread saves a lone client two thread changes, but everybody else waits for
-    /// it: so only while syncs are fast, nothing else came in, and no tick is about to be due.
-    private func write(_ batch: LogBatch, number: UInt64, _ isQuiet: Bool) -> Bool {
-        let isShort = log.recentSyncSeconds < 0.002
-        let hasTime = nextTick > .now() + .milliseconds(4)
-        if isQuiet && isShort && hasTime {
-            do throws(WALError) {
-                if try log.writeInline(batch) {
-                    member.logged(number)
-                    return true
-                }
-            } catch {
-                fail(.log(error))
-                return false
-            }
-        }
+    private func write(_ batch: LogBatch, number: UInt64) {
         let loop = NIOLoopBound(self, eventLoop: eventLoop)
         log.submit(batch) { result in
             loop.eventLoop.execute { loop.value.logged(number, result) }
         }
-        return false
     }
 
     private func logged(_ number: UInt64, _ result: Result<Void, WALError>) {

@@ -112,6 +112,22 @@ final class MetricsEndpoint {
 
     private func exportHealth(to out: inout Exposition) {
         let counters = loop.member.counters
+        out.begin(
+            "etcd_disk_pending_sync_age_seconds",
+            .gauge,
+            "Age of the oldest write to the WAL or the database that is not synced yet."
+        )
+        out.add(seconds: Double(loop.member.pendingSyncMilliseconds) / 1000)
+        out.counter(
+            "etcd_server_slow_disk_leader_transfers_total",
+            counters.slowDiskTransfers,
+            "Times that this member gave up the leadership because of its disk."
+        )
+        out.counter(
+            "etcd_server_log_lines_dropped_total",
+            LogQueue.dropped,
+            "Log lines that were dropped because their destination did not take them."
+        )
         out.counter("etcd_server_health_success", healthSuccesses, "Passed /health checks.")
         out.counter("etcd_server_health_failures", healthFailures, "Failed /health checks.")
         out.counter(

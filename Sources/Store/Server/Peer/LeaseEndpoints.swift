@@ -32,7 +32,7 @@ final class LeaseEndpoints {
         }
         let bytes = Array(body.readableBytesView)
         if path == Self.renewal { renew(bytes, reply) } else { inform(bytes, reply) }
-        loop.noteRequest()
+        loop.wake()
     }
 
     private func renew(_ body: [UInt8], _ reply: @escaping (HTTPAnswer) -> Void) {

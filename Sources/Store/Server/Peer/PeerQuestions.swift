@@ -52,7 +52,7 @@ final class PeerQuestions {
                 self.promote(path.dropFirst(Self.promotePrefix.count), reply)
             }
         }
-        loop.noteRequest()
+        loop.wake()
     }
 
     private func hash(_ head: HTTPRequestHead, _ body: [UInt8], _ reply: @escaping Reply) {

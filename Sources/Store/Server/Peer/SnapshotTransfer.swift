@@ -7,6 +7,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Raft
+import Synchronization
 
 /// Sends the keyspace to a follower that the log cannot help any more. The request's body is the
 /// message's length (8 bytes, big-endian), the message, and a `SnapshotStream`.
@@ -23,6 +24,8 @@ struct SnapshotTransfer: Sendable {
     let identity: PeerIdentity
     let spool: SnapshotSpool
     let eventLoop: any EventLoop
+    /// Grows as long as the peer responds to heartbeats. Called on the event loop.
+    let bytesFromPeer: @Sendable () -> Int
 
     enum Failure: Error {
         case refused(HTTPResponseStatus)
@@ -31,7 +34,8 @@ struct SnapshotTransfer: Sendable {
     }
 
     private static let pieceBytes = 512 << 10
-    /// How long the peer may accept no more of the body.
+    /// How long a silent peer may accept no more of the body. One that responds may be waiting
+    /// for its disk, since it loads the rows as they arrive.
     private static let writeTimeout = TimeAmount.seconds(30)
 
     /// The peer responds only once it has loaded the file, which can take minutes. Keepalive probes
@@ -138,7 +142,18 @@ struct SnapshotTransfer: Sendable {
     }
 
     private func write(_ part: HTTPClientRequestPart, to channel: any Channel) async throws {
-        try await within(Self.writeTimeout, channel.writeAndFlush(part), channel)
+        let heard = Mutex(-1)
+        let check = eventLoop.scheduleRepeatedTask(
+            initialDelay: .zero,
+            delay: Self.writeTimeout
+        ) { _ in
+            let bytes = bytesFromPeer()
+            if heard.withLock({ exchange(&$0, with: bytes) }) == bytes {
+                channel.close(promise: nil)
+            }
+        }
+        defer { check.cancel() }
+        try await within(Self.loadTimeout(for: 0), channel.writeAndFlush(part), channel)
     }
 
     /// Makes the kernel close the connection 30 seconds after the peer's machine has gone.

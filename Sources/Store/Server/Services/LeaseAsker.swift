@@ -57,7 +57,7 @@ final class LeaseAsker {
         } else if member.leader == member.memberID {
             loop.noticeLateness()
             inquiry.question.askHere(member) { self.finish(inquiry, $0) }
-            loop.noteRequest()
+            loop.wake()
         } else {
             askLeader(inquiry, within: left)
         }

@@ -53,7 +53,7 @@ final class RangeStreaming {
             if let error { return self.fail(error) }
             self.calls.loop.perform { self.begin(request) }
         }
-        calls.loop.noteRequest()
+        calls.loop.wake()
     }
 
     private func begin(_ request: RangeRequest) {

@@ -8,7 +8,9 @@ import Raft
 extension ServiceCalls {
     /// A method with messages both ways. Learners refuse it, and so do members without a leader
     /// to clients that want one; they end its open streams if they have none for long.
-    func streaming(_ body: @escaping (ServerStream) -> Void) -> GRPCMethod {
+    ///
+    /// - Parameter needsData: The method reads the keyspace, so a member that is behind refuses it.
+    func streaming(needsData: Bool = true, _ body: @escaping (ServerStream) -> Void) -> GRPCMethod {
         .streaming { stream in
             if self.member.isLearner {
                 return stream.finish(self.announcedStatus(.notSupportedForLearner))
@@ -17,6 +19,7 @@ extension ServiceCalls {
             if needsLeader, self.member.leader == .none {
                 return stream.finish(Self.status(.noLeader))
             }
+            if needsData, self.member.isBehind { return Self.sendAway(stream) }
             self.admit(stream, .nothing) { failure in
                 if let failure { return stream.finish(Self.status(failure)) }
                 body(stream)

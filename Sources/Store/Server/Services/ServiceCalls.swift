@@ -26,7 +26,8 @@ final class ServiceCalls {
 
     var member: Member { loop.member }
 
-    /// A method. Learners refuse it unless it is one of the few that they serve.
+    /// A method. Learners and members that are behind refuse it, unless it is one of the few that
+    /// they serve.
     func unary<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
         requiring requirement: Authenticator.Requirement = .nothing,
         servedByLearners isServed: @escaping (Request) -> Bool = { _ in false },
@@ -58,14 +59,15 @@ final class ServiceCalls {
             if !self.member.hasLeader && call.metadata["hasleader"] == "true" {
                 return call.fail(Self.status(.noLeader))
             }
+            if self.member.isBehind && !isServed(request) { return Self.sendAway(call) }
             guard self.auth.isEnabled else {
                 body(request, call, { result in self.finish(call, result) })
-                return self.loop.noteRequest()
+                return self.loop.wake()
             }
             self.admit(call, requirement) { denial in
                 if let denial { return call.fail(self.announcedStatus(denial)) }
                 body(request, call, { result in self.finish(call, result) })
-                self.loop.noteRequest()
+                self.loop.wake()
             }
         }
     }
@@ -122,6 +124,16 @@ final class ServiceCalls {
             }
         case .failure(let error): call.fail(announcedStatus(error))
         }
+    }
+
+    /// The only error after which etcd's Go client repeats any request, even a write, at another
+    /// endpoint. So it must be sent only for a request that has had no effect.
+    static let tryElsewhere = GRPCStatus(.unavailable, "there is no connection available")
+
+    /// A client that came through a load balancer needs a new connection to reach another member.
+    static func sendAway(_ call: ServerCall, with status: GRPCStatus = tryElsewhere) {
+        call.drainConnection()
+        call.abort(status)
     }
 
     /// The status that the announced etcd version sends for an error.

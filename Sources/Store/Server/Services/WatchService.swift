@@ -29,6 +29,7 @@ final class WatchService {
         )
         calls.loop.onChanges = { [weak self] in self?.publish($0) }
         calls.loop.onEarlyChanges = { [weak self] in self?.prepare($0) }
+        calls.loop.onBehind = { [weak self] in self?.sendAway() }
         calls.loop.onReopened = { [weak self] in self?.restore() }
     }
 
@@ -41,6 +42,15 @@ final class WatchService {
     /// Ends all streams, so that clients look for another member.
     func stop() {
         for session in sessions.values { end(session, ServiceCalls.status(.stopped)) }
+    }
+
+    /// Clients resume their watches at another member, unless they asked to be told.
+    private func sendAway() {
+        for session in sessions.values {
+            let needsLeader = session.stream.metadata["hasleader"] == "true"
+            session.stream.drainConnection()
+            end(session, needsLeader ? ServiceCalls.status(.noLeader) : ServiceCalls.tryElsewhere)
+        }
     }
 
     // MARK: The member

@@ -3,8 +3,7 @@ package import Raft
 
 /// The log's own thread: takes everything queued, writes it, syncs once for all, reports back.
 ///
-/// While it is idle its caller may write on its own thread (`writeInline`), which saves a single
-/// client two thread changes. A second thread prepares the next segment.
+/// A second thread prepares the next segment.
 ///
 /// Must be stopped before the last reference goes.
 package final class LogWriter: Sendable {
@@ -27,14 +26,14 @@ package final class LogWriter: Sendable {
 
     private struct State {
         var queue: [Work] = []
-        /// Somebody writes, outside the lock: only that thread may touch the log.
+        /// The log's thread is writing, and will look at the queue afterwards.
         var isBusy = false
         var isStopping = false
-        var syncs = RecentSyncs()
+
     }
 
     private let state = Monitor(State())
-    /// Touched only by the thread that set `isBusy`.
+    /// Touched only by the log's thread.
     private nonisolated(unsafe) let ownedLog: WAL
     private var wal: WAL { unsafe ownedLog }
     private let spare: SpareSegment
@@ -76,26 +75,6 @@ package final class LogWriter: Sendable {
         enqueue(.release(index, done))
     }
 
-    /// Writes a batch on the caller's thread, durable (if it must be) on return. False, with
-    /// nothing done, when the log's thread is busy or has work: then submit it.
-    package func writeInline(_ batch: LogBatch) throws(WALError) -> Bool {
-        let isMine = state.withLock { state in
-            guard !state.isBusy, state.queue.isEmpty, !state.isStopping else { return false }
-            state.isBusy = true
-            return true
-        }
-        guard isMine else { return false }
-        let written = write([batch])
-        endOfWork(written.seconds)
-        try written.result.get()
-        return true
-    }
-
-    /// The longest of the last eight syncs, in seconds; 0 before the first.
-    package var recentSyncSeconds: Double {
-        state.withLock { $0.syncs.longest }
-    }
-
     /// Finishes what is queued, syncs, closes the log and waits for the threads. Not to be called
     /// from a `done`. Calling it again does nothing.
     package func stop() {
@@ -135,13 +114,8 @@ package final class LogWriter: Sendable {
     /// Everything queued; nil when stopped and nothing is left. Marks the log busy.
     private func next() -> [Work]? {
         state.wait { state -> [Work]?? in
-            guard !state.isBusy else { return nil }
-            if state.queue.isEmpty {
-                guard state.isStopping else { return nil }
-                state.isBusy = true
-                return .some(nil)
-            }
-            state.isBusy = true
+            state.isBusy = !state.queue.isEmpty
+            if state.queue.isEmpty { return state.isStopping ? .some(nil) : nil }
             let works = state.queue
             state.queue = []
             return works
@@ -150,7 +124,6 @@ package final class LogWriter: Sendable {
 
     /// Writes runs of batches with one sync each, and what lies between them.
     private func perform(_ works: [Work]) {
-        var seconds: Double?
         var batches: [LogBatch] = []
         var waiting: [Done] = []
         for (position, work) in works.enumerated() {
@@ -160,9 +133,8 @@ package final class LogWriter: Sendable {
             }
             let isLast = position == works.count - 1
             if !batches.isEmpty, isLast || work.isRelease {
-                let written = write(batches)
-                seconds = written.seconds ?? seconds
-                waiting.forEach { $0(written.result) }
+                let result = write(batches)
+                waiting.forEach { $0(result) }
                 batches.removeAll()
                 waiting.removeAll()
             }
@@ -170,13 +142,10 @@ package final class LogWriter: Sendable {
                 done(Result { () throws(WALError) in try wal.release(before: index) })
             }
         }
-        endOfWork(seconds)
     }
 
-    /// One write and one sync for all; with the time of the sync, if there was one.
-    private func write(
-        _ batches: [LogBatch]
-    ) -> (result: Result<Void, WALError>, seconds: Double?) {
+    /// One write and one sync for all.
+    private func write(_ batches: [LogBatch]) -> Result<Void, WALError> {
         var seconds: Double?
         let before = wal.writtenBytes
         let result = Result { () throws(WALError) in
@@ -195,20 +164,7 @@ package final class LogWriter: Sendable {
         }
         onWrite(wal.writtenBytes - before)
         if let seconds { onSync(seconds) }
-        return (result, seconds)
-    }
-
-    private func endOfWork(_ seconds: Double?) {
-        let wakes = state.withLock { state in
-            if let seconds {
-                state.syncs.add(seconds)
-            }
-            state.isBusy = false
-            return !state.queue.isEmpty || state.isStopping
-        }
-        if wakes {
-            state.signalAll()
-        }
+        return result
     }
 
     private func monotonicSeconds() -> Double {

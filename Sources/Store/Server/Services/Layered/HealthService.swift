@@ -1,9 +1,12 @@
 import EtcdProto
 import GRPC
+import Member
+import NIOCore
 import SwiftProtobuf
 
 /// `grpc.health.v1.Health`. As in etcd, it knows only the empty service name, and a voter is
-/// serving even without a quorum; `/readyz` checks that.
+/// serving even without a quorum; `/readyz` checks that. It is not serving while it is behind
+/// because of its disk.
 struct HealthService {
     let calls: LayeredCalls
 
@@ -25,13 +28,32 @@ struct HealthService {
         guard request.service.isEmpty else {
             return reply(.failure(GRPCStatus(.notFound, "unknown service")))
         }
-        reply(.success(GRPCHealthCheckResponse.with { $0.status = .serving }))
+        reply(.success(GRPCHealthCheckResponse.with { $0.status = status }))
     }
 
-    /// The status never changes, so the stream stays open after one response.
+    private var status: GRPCHealthCheckResponse.ServingStatus {
+        calls.loop.member.isBehind ? .notServing : .serving
+    }
+
     private func watch(_ request: GRPCHealthCheckRequest, _: InnerCalls, _ stream: ServerStream) {
-        var response = GRPCHealthCheckResponse()
-        response.status = request.service.isEmpty ? .serving : .serviceUnknown
-        stream.send(response: response)
+        guard request.service.isEmpty else {
+            return stream.send(
+                response: GRPCHealthCheckResponse.with { $0.status = .serviceUnknown }
+            )
+        }
+        report(to: stream, after: nil)
+    }
+
+    /// Sends each change of the status, until the client ends the stream.
+    private func report(to stream: ServerStream, after last: GRPCHealthCheckResponse.ServingStatus?)
+    {
+        guard !stream.isOver else { return }
+        let current = status
+        if current != last {
+            stream.send(response: GRPCHealthCheckResponse.with { $0.status = current })
+        }
+        calls.loop.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(500)) {
+            report(to: stream, after: current)
+        }
     }
 }

@@ -19,6 +19,8 @@ final class LayeredCalls {
         self.client = client
     }
 
+    var loop: MemberLoop { calls.loop }
+
     func unary<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
         _ body: @escaping (Request, InnerCalls, @escaping Reply<Response>) -> Void
     ) -> GRPCMethod {

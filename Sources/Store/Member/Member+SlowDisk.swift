@@ -1,0 +1,148 @@
+import Keyspace
+import Logging
+import Raft
+
+/// What a member knows about the delays of its own disk.
+struct SlowDisk {
+    /// When the backend got the batch that it is committing.
+    var backendSince: Tick?
+    var isDefragmenting = false
+    /// Kept only by a leader.
+    var lag = SyncLag()
+    /// The commit index at the last tick, and the last tick at which it had risen.
+    var commit = (index: LogIndex.zero, at: Tick(0))
+    /// The size of the entries that were accepted since applying stopped.
+    var blockedBytes = 0
+    var isStalled = false
+    var isBehind = false
+}
+
+/// Rides out a slow or stalled disk. The member goes on applying what a quorum has made durable,
+/// within a bound on memory. A leader hands over, and a follower that stays behind sends its
+/// clients to the others. It acknowledges and votes only once its disk has caught up.
+extension Member {
+    /// The age of the oldest write to the WAL or the backend that has not finished.
+    package var pendingSyncMilliseconds: Int {
+        max(walTicks, backendTicks) * configuration.tickMilliseconds
+    }
+
+    /// Set while a sync is so late that the member is not ready.
+    package var diskStall: String? {
+        guard slowDisk.isStalled else { return nil }
+        let file = walTicks >= backendTicks ? "WAL" : "database"
+        let seconds = pendingSyncMilliseconds / 1000
+        return "disk is stalled: a \(file) sync has not finished for \(seconds)s"
+    }
+
+    /// Its disk is stalled while the other members go on, so clients are better served by those.
+    package var isBehind: Bool { slowDisk.isBehind }
+
+    /// A defragmentation holds the backend's commits back, which says nothing about the disk.
+    package func noteDefragmentation(isRunning: Bool) {
+        if slowDisk.isDefragmenting, slowDisk.backendSince != nil { slowDisk.backendSince = now }
+        slowDisk.isDefragmenting = isRunning
+    }
+
+    /// A batch for the backend is sealed, and `Turn.backend` will have it once the WAL allows.
+    package var holdsBackendBatch: Bool { heldBatch != nil }
+
+    private var walTicks: Int { logWrites.oldest.map { now - $0 } ?? 0 }
+
+    private var backendTicks: Int {
+        slowDisk.isDefragmenting ? 0 : slowDisk.backendSince.map { now - $0 } ?? 0
+    }
+
+    func isStable(_ index: LogIndex) -> Bool { index <= raft.stableIndex ?? .zero }
+
+    // MARK: - Bounds on memory
+
+    /// The next entry has to wait for one of the disks.
+    var isApplyBlocked: Bool {
+        guard unfinishedCommand == nil, let entry = applyQueue.first else { return false }
+        let limit = configuration.limits.pendingBytes
+        if keyspace.backlogBytes > limit { return true }
+        // A member must not act in a configuration that it could forget.
+        guard entry.kind != .normal || logWrites.byteCount > limit else { return false }
+        return !isStable(entry.index)
+    }
+
+    /// Whether to drop an append, which the leader repeats. Heartbeats still arrive.
+    func lacksRoom(for message: Message) -> Bool {
+        guard message.kind == .append else { return false }
+        let size = message.entries.reduce(0) { $0 + $1.data.count + 100 }
+        slowDisk.blockedBytes = isApplyBlocked ? slowDisk.blockedBytes + size : 0
+        let limit = configuration.limits.pendingBytes
+        // Even an empty append leaves a response that waits for the WAL.
+        return slowDisk.blockedBytes > limit || logWrites.byteCount > 2 * limit
+            || walTicks > 60 * configuration.electionTicks
+    }
+
+    // MARK: - At each tick
+
+    func watchDisk() {
+        let (status, timeout) = (raftStatus, configuration.electionTicks)
+        if status.commit != slowDisk.commit.index { slowDisk.commit = (status.commit, now) }
+        let isWALStalled = walTicks >= 3 * timeout
+        // A large commit takes seconds on a healthy disk, and delays nobody until memory is full.
+        let isBackendStalled = backendTicks >= (isApplyBlocked ? 3 : 10) * timeout
+        let isOutrun = isWALStalled && !isStable(status.commit)
+        let isFull = isBackendStalled && isApplyBlocked
+        note(
+            isStalled: isWALStalled || isBackendStalled,
+            isBehind: status.role != .leader && (isOutrun || isFull)
+        )
+        guard status.role == .leader, let stable = raft.stableIndex else {
+            slowDisk.lag = SyncLag()
+            return
+        }
+        slowDisk.lag.note(
+            last: raft.lastLogIndex,
+            stable: stable,
+            committed: status.commit,
+            at: now,
+            memory: 10 * timeout
+        )
+        if slowDisk.lag.lateTicks >= timeout {
+            handOver(because: "its WAL syncs take longer than the other members'")
+        } else if isBackendStalled, let since = slowDisk.backendSince, since > leaderSince,
+            slowDisk.commit.at > since + timeout, backendTicks.isMultiple(of: 2 * timeout)
+        {
+            // The others still write. If their databases are stalled too, the next leader stays.
+            handOver(because: "its database sync is stalled")
+        }
+    }
+
+    private func note(isStalled: Bool, isBehind: Bool) {
+        let wasStalled = slowDisk.isStalled
+        slowDisk.isStalled = isStalled
+        if isStalled != wasStalled {
+            if let diskStall {
+                logger.warning("\(diskStall)")
+            } else {
+                logger.info("disk recovered")
+            }
+        }
+        if isBehind, !slowDisk.isBehind {
+            counters.timesBehind += 1
+            logger.warning("sending clients to other members until the disk recovers")
+        }
+        slowDisk.isBehind = isBehind
+    }
+
+    /// Transfers the leadership to the connected voter that has acknowledged the most.
+    private func handOver(because reason: String) {
+        slowDisk.lag.forgetLateness()
+        let others = Set(membership.voters.map(\.id)).subtracting([configuration.memberID])
+        let candidates = raft.status.progress.filter { progress in
+            others.contains(progress.id.member) && connections[progress.id.member] != nil
+        }
+        guard !raft.isTransferringLeadership, let heir = candidates.max(by: { $0.match < $1.match })
+        else { return }
+        logger.warning(
+            "transferring leadership because of a slow disk",
+            metadata: ["to": "\(heir.id)", "why": "\(reason)"]
+        )
+        counters.slowDiskTransfers += 1
+        raft.transferLeadership(to: heir.id)
+    }
+}
