@@ -6,6 +6,7 @@ extension OperatorError {
     package init(state error: DiskError) {
         let remedy =
             switch error.kind {
+            case _ where error.isReadOnly: "check the disk (`dmesg`) and how it is mounted"
             case .permissionDenied:
                 [error.path, error.path.parent, error.path.parent.parent].lazy
                     .compactMap { owner(of: $0) }.first { $0 != effectiveUser() }

@@ -49,6 +49,7 @@ extension DirectoryVolumes {
         }
         var volume = VolumeObservation(state: files.state(in: record))
         volume.lockedBy = lockedBy
+        if !isRunning { volume.diskFault = files.diskFault }
         volume.lacksDatabase = isRunning && volume.state == .intact && files.lacksDatabase
         // A file may vanish during the walk; the next observation measures again.
         if isRunning, !member.isVoter { volume.received = try? directory.disk.size(of: files.data) }
@@ -101,10 +102,10 @@ extension DirectoryVolumes {
 
     /// Leaves out a missing disk, which shows in the state of its members' directories.
     private func otherDisks(_ record: ClusterRecord) -> [DiskSpace] {
-        let disk = directory.disk
-        let home = try? disk.status(directory.path)?.device
+        let home = try? directory.disk.status(directory.path)?.device
         let paths = record.members.compactMap(\.disk) + record.accepted.spec.storage.paths
         return Set(paths).sorted().compactMap { path in
+            let disk = directory.disk(at: path)
             guard let device = try? disk.status(path)?.device, device != home,
                 let free = try? disk.freeSpace(path)
             else { return nil }

@@ -68,7 +68,7 @@ package final class DirectoryVolumes: Volumes {
     }
 
     package func missingDisks(of spec: ClusterSpec) async -> [String] {
-        spec.storage.paths.filter { !directory.isDirectory($0) }
+        spec.storage.paths.filter { !directory.canStoreMember(in: $0) }
     }
 
     package func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError) {

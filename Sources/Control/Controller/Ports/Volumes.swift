@@ -36,6 +36,8 @@ package struct VolumeObservation: Hashable, Sendable, Codable {
     package var state: DirectoryState
     /// Why the data counts as in use although the runtime has no process for it.
     package var lockedBy: String?
+    /// Why the disk of a stopped member takes no writes.
+    package var diskFault: String?
     /// The member runs and has a WAL, but its database file is gone.
     package var lacksDatabase = false
     /// The size of a running learner's data, in bytes.

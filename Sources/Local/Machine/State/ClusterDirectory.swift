@@ -32,7 +32,7 @@ package struct ClusterDirectory: Sendable {
     init(name: ClusterName, path: String, disk: any Disk) {
         self.name = name
         self.path = path
-        self.disk = disk
+        self.disk = Self.addingTimeouts(to: disk, cluster: path)
     }
 
     package func record() throws(OperatorError) -> ClusterRecord? {

@@ -1,0 +1,30 @@
+import DiskIO
+import Foundation
+import Testing
+
+@Suite(.timeLimit(.minutes(1))) struct TimeoutDiskTests {
+    @Test func `a blocked call fails its file system until it returns, and no other`() async throws
+    {
+        let root = FileManager.default.temporaryDirectory.path + "/timeout-\(UUID())"
+        let (bad, good) = (root + "/bad", root + "/good")
+        try FileDisk().createDirectory(bad)
+        defer { try? FileDisk().removeAll(root) }
+        let locate: TimeoutDisk.Locate = { path, _ in path.hasPrefix(bad) ? bad : good }
+        let disk = TimeoutDisk(FileDisk(), seconds: 30, locate: locate)
+        let release = DispatchSemaphore(value: 0)
+        let hanging = TimeoutDisk(FileDisk()) { _, _ in
+            release.wait()
+            return nil
+        }
+        let error = #expect(throws: DiskError.self) {
+            try TimeoutDisk(hanging, seconds: 0.1, locate: locate).list(bad)
+        }
+        #expect(error?.blamesDisk == true)
+        #expect(throws: DiskError.self) { try disk.list(bad) }
+        try disk.replace(good, with: [1, 2])
+        #expect(try disk.read(good) == [1, 2])
+
+        release.signal()
+        while (try? disk.list(bad)) == nil { try await Task.sleep(for: .milliseconds(10)) }
+    }
+}
