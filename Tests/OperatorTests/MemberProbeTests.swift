@@ -17,7 +17,11 @@ import Testing
         var look: MemberLook?
         try await AnsweringMember.with(change) { member in
             let access = ClusterAccess(user: { user })
-            let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
+            let members = EtcdMembers(
+                group: MultiThreadedEventLoopGroup.singleton,
+                access: access,
+                checksWrites: true
+            )
             look = await members.look(at: [member.url]).first
             await members.close()
         }
@@ -150,6 +154,24 @@ import Testing
         let absent = await members.look(at: ["http://127.0.0.1:\(gone.port)"]).first?.probe
         #expect(absent?.verdict == .unreachable && absent?.isWithinReach == true)
         await members.close()
+    }
+
+    @Test func `a member that reads but commits no write is stalled`() async throws {
+        let stalled = try await look {
+            $0.failures["Alarm"] = GRPCStatus(.unavailable, "etcdserver: request timed out")
+        }
+        #expect(stalled.probe.verdict == .stalled && stalled.list == nil)
+        let denied = try await look {
+            $0.failures["Alarm"] = GRPCStatus(.permissionDenied, "etcdserver: permission denied")
+        }
+        #expect(denied.probe.verdict == .serving)
+    }
+
+    @Test func `a member that reports a stalled disk is not serving`() async throws {
+        let look = try await look { $0.status.errors = ["etcdserver: disk is stalled: for 4s"] }
+        #expect(
+            look.probe.verdict == .stalled && look.probe.message == "its disk is stalled: for 4s"
+        )
     }
 
     @Test func `rule 20: two members at one address are none`() async throws {

@@ -5,7 +5,7 @@ import Testing
 /// Members that run and do not serve, and those that do not even start.
 @Suite struct HangTests {
     @Test func `a process that cannot be killed is told of, and holds nothing else up`() {
-        var seen = Orders.healthy().hanging(2, for: .seconds(300)).with(2) { member in
+        var seen = Orders.healthy().hanging(2, for: .seconds(200)).with(2) { member in
             member.isStopping = true
             member.killedAt = Orders.now.monotonic - .seconds(5)
         }

@@ -15,15 +15,22 @@ package final class EtcdMembers: Members {
     private let anonymousClients = Mutex<[String: EtcdClient]>([:])
     private let ports: PortChecks
     private let retriesNextLook: Atomic<Bool>
+    private let checksWrites: Bool
+    /// When a write through each member last committed, by URL.
+    private let lastWrites = Mutex<[String: NIODeadline]>([:])
     /// A defragmentation or compaction takes as long as the store is large.
     private static let longTimeout = TimeAmount.minutes(10)
 
-    /// - Parameter retriesFirstLook: Repeats the first probes for a while if they time out.
+    /// - Parameters:
+    ///   - retriesFirstLook: Repeats the first probes for a while if they time out.
+    ///   - checksWrites: A member counts as serving only if a recent write through it committed.
     package init(
         group: any EventLoopGroup,
         access: ClusterAccess = ClusterAccess(),
-        retriesFirstLook: Bool = false
+        retriesFirstLook: Bool = false,
+        checksWrites: Bool = false
     ) {
+        self.checksWrites = checksWrites
         retriesNextLook = Atomic(retriesFirstLook)
         self.group = group
         self.access = access
@@ -43,15 +50,27 @@ package final class EtcdMembers: Members {
     private func lookOnce(at urls: [String]) async -> [MemberLook] {
         await close { !urls.contains($0) }
         let probes = urls.map { url in
-            MemberProbe(client: client(url)) { [ports] in await ports.isWithinReach(url) }
+            MemberProbe(client: client(url), checksWrites: isWriteDue(url)) { [ports] in
+                await ports.isWithinReach(url)
+            }
         }
         var looks = await EtcdMembers.run(probes)
+        lastWrites.withLock { last in
+            last = last.filter { urls.contains($0.key) }
+            for (index, url) in urls.enumerated() where probes[index].checksWrites {
+                last[url] = looks[index].probe.isServing ? .now() : nil
+            }
+        }
         let voter = looks.firstIndex { $0.probe.isServing && !$0.probe.isLearner }
         guard let voter else { return looks }
         for index in probes.indices where looks[index].probe.needsTokenFromVoter {
             looks[index] = await probes[index].look(loggingInThrough: probes[voter].client)
         }
         return looks
+    }
+
+    private func isWriteDue(_ url: String) -> Bool {
+        checksWrites && lastWrites.withLock { $0[url].map { $0 + .seconds(4) < .now() } ?? true }
     }
 
     /// The first probes also connect and log in, which on busy machines takes longer than they may.

@@ -1,6 +1,7 @@
 import Controller
 import EtcdClient
 import EtcdProto
+import GRPC
 import NIOCore
 import Planning
 
@@ -8,19 +9,36 @@ import Planning
 struct MemberProbe {
     let client: EtcdClient
     var timeout = TimeAmount.seconds(2)
+    /// Also requires that a write commits. Reads succeed even if no disk works.
+    var checksWrites = false
     /// Whether the way to the member's port is open, asked when it answers nothing.
     let isWithinReach: @Sendable () async -> Bool
 
     /// All that one look at a member gives.
     func look() async -> MemberLook {
-        let probe = await probe()
+        var probe = await probe()
         // Without a leader ID, Status was rejected, and so would the member list be.
         if probe.verdict == .noLeader, probe.leaderID != nil {
             let list = await memberList(of: probe, isConfirmed: false)
             return MemberLook(probe: probe, leaderlessList: list)
         }
         guard probe.isServing, !probe.isLearner else { return MemberLook(probe: probe) }
-        let alarms = probe.verdict == .servingWithAlarm ? await alarms() : []
+        var alarms: [Alarm] = []
+        do throws(EtcdClientError) {
+            if checksWrites || probe.verdict == .servingWithAlarm {
+                alarms = try await self.alarms()
+            }
+        } catch {
+            // A refusal, such as for lack of permission, says nothing about the disks.
+            if checksWrites,
+                error.status.code == .deadlineExceeded || "\(error.status)".contains("timed out")
+            {
+                probe.verdict = .stalled
+                probe.message =
+                    "a write did not commit in time; check its disk, and those of the other voters"
+                return MemberLook(probe: probe)
+            }
+        }
         let list = await memberList(of: probe, isConfirmed: true)
         return MemberLook(probe: probe, list: list, alarms: alarms)
     }
@@ -75,7 +93,11 @@ struct MemberProbe {
             probe.message = "no known leader"
             return probe
         }
-        if !answer.errors.isEmpty {
+        // Such a member may still serve reads, but it acknowledges no write.
+        if let stall = answer.errors.first(where: { $0.contains("disk is stalled") }) {
+            probe.verdict = .stalled
+            probe.message = stall.replacing("etcdserver: ", with: "its ")
+        } else if !answer.errors.isEmpty {
             probe.verdict = .servingWithAlarm
             probe.message = answer.errors.joined(separator: "; ")
         }
@@ -148,22 +170,20 @@ struct MemberProbe {
         }
     }
 
-    /// The alarms of the whole cluster; none when they cannot be had.
-    private func alarms() async -> [Alarm] {
+    /// The alarms of the whole cluster. The request goes through the Raft log like any write, but
+    /// changes no key and no revision.
+    private func alarms() async throws(EtcdClientError) -> [Alarm] {
         var request = AlarmRequest()
         request.action = .get
-        do throws(EtcdClientError) {
-            return try await client.alarm(request, timeout: timeout).alarms.compactMap { alarm in
-                let id = EtcdMemberID(alarm.memberID)
-                return switch alarm.alarm {
-                case .nospace: Alarm(.noSpace, memberID: id)
-                case .corrupt: Alarm(.corrupt, memberID: id)
-                case .none, .UNRECOGNIZED: nil
-                }
+        return try await client.alarm(request, timeout: timeout).alarms.compactMap { alarm in
+            let id = EtcdMemberID(alarm.memberID)
+            return switch alarm.alarm {
+            case .nospace: Alarm(.noSpace, memberID: id)
+            case .corrupt: Alarm(.corrupt, memberID: id)
+            case .none, .UNRECOGNIZED: nil
             }
-        } catch {
-            return []
         }
+
     }
 
     /// etcd's texts are part of its API, and name the cause more exactly than the code.

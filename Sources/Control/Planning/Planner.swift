@@ -36,7 +36,7 @@ package struct Planner {
         { $0.removeMarkedMembers(&$1) },
         { $0.replaceFailedMembers($1) },
         { $0.replaceRequestedMember($1) },
-        { $0.restartUnresponsiveMembers(&$1) },
+        { $0.restartUnresponsiveMembers($1) },
         { $0.awaitCorruptionVerdict($1) },
         { cluster, _ in cluster.purgeTrash() },
         { cluster, _ in cluster.saveReplacedData() },

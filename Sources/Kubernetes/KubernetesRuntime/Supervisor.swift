@@ -293,7 +293,8 @@ final class Supervisor: Sendable {
             group: MultiThreadedEventLoopGroup.singleton,
             access: runtime.access,
             // A new leader connects to all clusters at once, and must not report them as down.
-            retriesFirstLook: true
+            retriesFirstLook: true,
+            checksWrites: true
         )
         let executor = Executor(
             records: records,

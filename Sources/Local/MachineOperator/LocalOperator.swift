@@ -301,7 +301,7 @@ package final class LocalOperator: Sendable {
         -> LocalWorker
     {
         let cluster = directory.cluster(name)
-        let members = EtcdMembers(of: cluster, group: group)
+        let members = EtcdMembers(group: group, access: cluster.access, checksWrites: true)
         return LocalWorker(
             cluster,
             trash: directory.root + "/trash",

@@ -55,6 +55,7 @@ final class OperatorMischief {
         world.lostAnswers = 0
         world.delays = 1_000...20_000
         for process in world.processes where process.parent == 0 { world.end(process, .signal(9)) }
+        for process in world.processes where process.isOnHungDisk { world.healDisk(of: process) }
         world.run?.changesLeft = nil
         isPaused = false
         deletes = false
@@ -115,9 +116,13 @@ final class OperatorMischief {
         case .memberStop:
             guard let victim = member(&generator), victim.replica != nil else { return false }
             victim.isStopped = true
+            if generator.chance(0.25) {
+                victim.isOnHungDisk = true
+                return forWhile(1...1200, &generator) { world.healDisk(of: victim) }
+            }
             // Some never go on.
             guard generator.chance(0.6) else { return true }
-            return forWhile(1...120, &generator) { victim.isStopped = false }
+            return forWhile(1...120, &generator) { victim.isStopped = victim.isOnHungDisk }
         case .wipe, .damage, .rot: return destroy(fault, &generator)
         case .lostStamp: return loseStamp(&generator)
         case .lostDatabase:
@@ -130,9 +135,12 @@ final class OperatorMischief {
             world.hiddenFolder = world.membersFolder
             return forWhile(1...200, &generator) { world.hiddenFolder = nil }
         case .unreadable:
-            let victim = member(&generator)?.name
+            let victim = member(&generator)
+            if let victim, generator.chance(0.5) {
+                world.end(victim, .code(74), "input/output error")
+            }
             world.unreadableFolder =
-                victim.map { "\(world.membersFolder)/\($0)" } ?? world.membersFolder
+                victim.map { "\(world.membersFolder)/\($0.name)" } ?? world.membersFolder
             return forWhile(1...200, &generator) { world.unreadableFolder = nil }
         case .fullVolume:
             world.isFull = true

@@ -54,6 +54,11 @@ extension OperatorWorld {
         }
     }
 
+    func healDisk(of process: SimulatedProcess) {
+        (process.isOnHungDisk, process.isStopped) = (false, false)
+        if process.killedAt != nil { end(process, .signal(9)) }
+    }
+
     func end(_ process: SimulatedProcess, _ status: ExitStatus, _ lastWords: String = "") {
         guard let index = processes.firstIndex(where: { $0 === process }) else { return }
         processes.remove(at: index)

@@ -53,6 +53,11 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         if world.isDeaf(process.data) {
             return MemberLook(probe: Probe(.unreachable, message: "timed out"))
         }
+        if process.isOnHungDisk, process.terminatedAt == nil, let replica = process.replica {
+            var probe = Probe(.stalled, message: "its disk is stalled")
+            replica.describe(in: &probe)
+            return MemberLook(probe: probe)
+        }
         guard let replica = process.active, !process.isBusy(at: world.stage.now) else {
             var probe = Probe(.unreachable, message: "no answer")
             probe.isWithinReach = true

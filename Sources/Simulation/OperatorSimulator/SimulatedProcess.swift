@@ -24,6 +24,9 @@ package final class SimulatedProcess {
     let isHidden: Bool
     /// It was sent SIGSTOP.
     var isStopped = false
+    /// It is stopped by a disk that hangs, so it still reports its status, and outlives SIGKILL.
+    var isOnHungDisk = false
+    var killedAt: Int?
     /// When it was sent SIGTERM.
     package var terminatedAt: Int?
     /// It rewrites its database until then.

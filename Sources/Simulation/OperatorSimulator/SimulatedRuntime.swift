@@ -37,6 +37,10 @@ final class SimulatedRuntime: ProcessHost, @unchecked Sendable {  // because one
         world.process(using: data)?.terminatedAt != nil
     }
 
+    func killedAt(_ data: String) -> Duration? {
+        world.process(using: data)?.killedAt.map(world.monotonic)
+    }
+
     func takeEnded(_ data: String) -> [EndedProcess] {
         run.isDead ? [] : run.ended.removeValue(forKey: data) ?? []
     }
@@ -77,7 +81,9 @@ final class SimulatedRuntime: ProcessHost, @unchecked Sendable {  // because one
         }
         let waited = Duration.microseconds(world.stage.now - asked)
         guard waited >= patience else { return false }
-        world.end(process, .signal(9))
+        if process.killedAt != nil { return false }
+        process.killedAt = world.stage.now
+        if !process.isOnHungDisk { world.end(process, .signal(9)) }
         return true
     }
 

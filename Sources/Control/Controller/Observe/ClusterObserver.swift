@@ -157,6 +157,7 @@ final class ClusterObserver {
             process: volume.lockedBy.map(ProcessState.foreign) ?? process.state,
             probe: Probe(.exited)
         )
+        observed.diskFault = volume.diskFault
         observed.isStopping = process.isStopping
         observed.killedAt = process.killedAt
         observed.drainingNode = process.drainingNode

@@ -2,11 +2,9 @@ import ClusterAPI
 
 extension ClusterView {
     /// Restarts members that run but do not serve, with a growing delay between attempts.
-    func restartUnresponsiveMembers(_ findings: inout Findings) -> [Proposal] {
+    func restartUnresponsiveMembers(_ findings: Findings) -> [Proposal] {
         let stopping = members.filter { $0.observed.isStopping && $0.isRunning }
-        for member in stopping where member.isStuck {
-            findings.note(.degraded, .processStuck, member.stuckMessage, member: member.name)
-        }
+
         // Repeating the step kills a process that ignores SIGTERM.
         if let name = stopping.first(where: { !$0.isStuck })?.name {
             return [.act(.restart(member: name), because: "\(name) is still shutting down")]

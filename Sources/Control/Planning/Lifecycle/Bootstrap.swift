@@ -111,7 +111,7 @@ extension ClusterView {
             .bootstrapping,
             recheckAfter: .milliseconds(200)
         )
-        let restarts = restartUnresponsiveMembers(&findings)
+        let restarts = restartUnresponsiveMembers(findings)
         let idle = findings.idleWait?.during(.bootstrapping) ?? findings.blockedProposal() ?? wait
         return restarts + [idle]
     }

@@ -54,9 +54,11 @@ extension ExitCause {
         case .code(let code):
             let lines = log.split(whereSeparator: \.isNewline).suffix(20).reversed()
             let panics = ExitCause.panics(in: log)
-            let lastWords = (panics.first ?? lines.first).map { ExitCause.words(of: $0) } ?? ""
+            let last = panics.first ?? lines.first ?? ""
+            let lastWords = ExitCause.words(of: last)
             if let known = ExitCause.codes[code] {
-                self = known(lastWords)
+                // A member whose disk has failed cannot log why it exits.
+                self = known(ExitCause.isRoutine(last) ? "" : lastWords)
                 return
             }
             for line in lines + panics {
@@ -74,10 +76,11 @@ extension ExitCause {
         }
     }
 
-    /// A line that etcd writes when nothing has made it give up: as JSON, and in 3.4 as text.
+    /// A line that a member writes when nothing has made it give up, as JSON or as text.
     private static func isRoutine(_ line: some StringProtocol) -> Bool {
         let levels = ["debug", "info", "warn"].map { "\"level\":\"\($0)\"" }
-        return (levels + [" D | ", " I | ", " N | ", " W | "]).contains { line.contains($0) }
+        let ours = ["Z debug ", "Z info ", "Z warn "]
+        return (levels + ours + [" D | ", " I | ", " N | ", " W | "]).contains { line.contains($0) }
     }
 
     /// The words with which a program in Go gave up: the stacks of all its threads follow them.
@@ -188,6 +191,12 @@ extension ExitCause {
 
     package var saysDataIsLost: Bool {
         if case .corruption = self { true } else { false }
+    }
+
+    /// The disk failed or turned read-only, which a member on another disk would be spared.
+    var blamesDisk: Bool {
+        let text = words.lowercased()
+        return text.contains("input/output error") || text.contains("read-only file system")
     }
 
     /// etcd 3.7 panics like this when it replays a v2 request that 3.5 wrote to the WAL.

@@ -4,6 +4,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var directory: DirectoryState
     /// The member is running and has a WAL, but no database file.
     package var lacksDatabase = false
+    /// Why its disk takes no writes. Known only while it is stopped.
+    package var diskFault: String?
     /// Corruption that is not marked on its volume yet.
     package var unmarkedDamage: String?
     /// Read only when `needsWALEnds` says so.
@@ -180,6 +182,8 @@ package struct Probe: Hashable, Sendable {
         case servingWithAlarm
         /// The member responds but has no leader.
         case noLeader
+        /// The member has a leader, but its own disk is stalled or a write did not commit.
+        case stalled
         /// The member responds but denies the operator access.
         case denied
         case unreachable

@@ -198,7 +198,7 @@ extension ClusterRecord {
     /// The storage path for a new member: the one with the fewest members, so that losing a disk
     /// loses as few as possible.
     ///
-    /// - Parameter missing: Paths that do not exist. They are chosen only if all paths are missing.
+    /// - Parameter missing: Paths that take no writes. They are chosen only if no path does.
     package func nextDisk(of spec: ClusterSpec, without missing: [String] = []) -> String? {
         func use(_ folder: String) -> Int { members.count { $0.disk == folder } }
         let there = spec.storage.paths.filter { !missing.contains($0) }

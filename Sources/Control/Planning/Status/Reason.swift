@@ -157,6 +157,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case serving = "Serving"
     case servingAgain = "ServingAgain"
     case slowDisk = "SlowDisk"
+    case writesStalled = "WritesStalled"
     case specAccepted = "SpecAccepted"
     case specRejected = "SpecRejected"
     case standbyBehind = "StandbyBehind"

@@ -27,6 +27,7 @@ extension ClusterView {
                 + "spec.restore.id to restore again"
             findings.note(.unmet, .restoreIgnored, message)
         }
+        noteFailedDisks(&findings)
         noteLeadership(&findings)
         noteBlockedDrains(&findings)
         noteDiskPressure(&findings)

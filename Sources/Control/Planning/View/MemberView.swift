@@ -51,7 +51,7 @@ package final class MemberView: Sendable {
     let health: Health
     let update: Update
     let owner: Owner
-    /// Its process was killed a minute ago and has not exited. No step waits for it.
+    /// Its process was killed 20 seconds ago and has not exited. No step waits for it.
     let isStuck: Bool
 
     init(_ member: ClusterRecord.Member, _ seen: Observation) {
@@ -63,7 +63,7 @@ package final class MemberView: Sendable {
         health = Health(observed, seen)
         update = Update(member)
         owner = member.adopted == nil ? .managed : .adopted
-        isStuck = observed.killedAt.map { seen.now.monotonic - $0 >= .seconds(60) } ?? false
+        isStuck = observed.killedAt.map { seen.now.monotonic - $0 >= .seconds(20) } ?? false
     }
 
     package var name: String { record.name }
