@@ -139,6 +139,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="EtcdSlowDisk",member="c-0"}', value: 1}
 
+  - name: a sync is late once, and later never finishes
+    interval: 1m
+    input_series:
+      - *operator
+      - series: 'etcd_disk_pending_sync_age_seconds{job="etcd-member",member="c-0"}'
+        values: 0 5 0 0 10+60x5
+    promql_expr_test:
+      - {expr: *firing, eval_time: 2m}
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="EtcdDiskStalled",member="c-0"}', value: 1}
+
   - name: a database grows past 80% of its quota, and one without a quota is ignored
     interval: 1m
     input_series:

@@ -139,6 +139,19 @@ groups:
             at the 99th percentile.
           runbook_url: Troubleshooting.md#elections-are-frequent-or-the-disk-is-slow
 
+      - alert: EtcdDiskStalled
+        expr: |
+          max by (namespace, cluster, member) (
+            etcd_disk_pending_sync_age_seconds{job=~"etcd-member.*"}
+          ) > 3
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Member {{ $labels.member }} of {{ $labels.namespace }}/{{ $labels.cluster }} has waited
+            {{ $value | humanizeDuration }} for its disk.
+          runbook_url: Troubleshooting.md#a-disk-is-stalled
+
       - alert: EtcdQuotaNearlyFull
         expr: |
           max by (namespace, cluster) (
