@@ -6,7 +6,9 @@ import Testing
 struct Histories {
     var contents = BackupSeries.Contents()
 
-    static func id(_ text: String) -> TimelineID { TimelineID(text)! }
+    static func id(_ text: String) -> TimelineID {
+        TimelineID(text) ?? TimelineID(uid: text, incarnation: 0)
+    }
 
     /// Begins a timeline, as the record does. Its first revision is 1000 above its data's.
     @discardableResult
@@ -70,9 +72,11 @@ struct Histories {
         for range in ranges {
             let rest = "\(time * 1000)-\(DeltaObject.none)-\(DeltaObject.none).zst"
             let file = "delta-\(range.lowerBound)-\(range.upperBound)-\(rest)"
-            contents.deltas.append(
-                DeltaObject(name: "default/orders/\(timeline)/\(file)", size: 1)!
-            )
+            let name = "default/orders/\(timeline)/\(file)"
+            guard let delta = DeltaObject(name: name, size: 1) else {
+                fatalError("bad name: \(name)")
+            }
+            contents.deltas.append(delta)
         }
     }
 
