@@ -17,9 +17,10 @@ import Testing
         return try Settings(flags, workingDirectory: directory.path).logOutputs
     }
 
-    private func logger(_ outputs: [LogOutput]) throws -> Logger {
+    private func log(to outputs: [LogOutput], _ body: (Logger) -> Void) throws {
         let sink = try LogSink(outputs)
-        return Logger(label: "test") { _ in LineLogHandler(level: .info, asJSON: true, sink: sink) }
+        body(Logger(label: "test") { _ in LineLogHandler(level: .info, asJSON: true, sink: sink) })
+        sink.flush()
     }
 
     private func text(of name: String) throws -> String {
@@ -28,8 +29,8 @@ import Testing
 
     @Test func `every file gets each line, appended, with its caller`() throws {
         let files = try outputs(["--log-outputs=a.log,b.log"])
-        try logger(files).info("first")
-        try logger(files).info("second")
+        try log(to: files) { $0.info("first") }
+        try log(to: files) { $0.info("second") }
         let lines = try text(of: "a.log").split(separator: "\n")
         #expect(lines.count == 2)
         #expect(lines.allSatisfy { $0.contains(#""caller":"ServerTests/LogOutputTests.swift:"#) })
@@ -43,7 +44,7 @@ import Testing
         ["--log-outputs=missing/a.log"],
     ])
     func `unusable destinations are configuration errors`(arguments: [String]) {
-        let error = #expect(throws: Fatal.self) { try logger(outputs(arguments)) }
+        let error = #expect(throws: Fatal.self) { try LogSink(outputs(arguments)) }
         #expect(error?.code == .configuration)
     }
 
@@ -52,9 +53,10 @@ import Testing
             "--log-outputs=etcd.log", "--enable-log-rotation",
             #"--log-rotation-config-json={"maxsize":1,"maxbackups":2,"compress":false}"#,
         ]
-        let log = try logger(outputs(arguments))
         let padding = String(repeating: "x", count: 600_000)
-        for number in 0..<4 { log.info("line \(number) \(padding)") }
+        try log(to: outputs(arguments)) { logger in
+            for number in 0..<4 { logger.info("line \(number) \(padding)") }
+        }
         let names = try disk.list(directory.path)
         try #require(names.count == 3 && names.last == "etcd.log")
         for (offset, name) in names.enumerated() {
@@ -74,7 +76,7 @@ import Testing
     @Test func `the journal gets the line with its priority`() throws {
         let path = directory.path + "/journal"
         let socket = try DatagramSocket(at: path)
-        try logger([.journal(socket: path)]).warning("slow")
+        try log(to: [.journal(socket: path)]) { $0.warning("slow") }
         let entry = try #require(socket.next())
         #expect(entry.hasPrefix("PRIORITY=4\nSYSLOG_IDENTIFIER=etcd-member\nMESSAGE\n"))
         #expect(entry.hasSuffix("\"msg\":\"slow\"}\n"))

@@ -235,6 +235,11 @@ extension RunningMembers {
             "grpc_server_started_total", "process_resident_memory_bytes",
         ]
 
+        private static let ownFamilies = [
+            "etcd_disk_pending_sync_age_seconds", "etcd_server_log_lines_dropped_total",
+            "etcd_server_slow_disk_leader_transfers_total",
+        ]
+
         /// Prefixes of families that etcd 3.5.1 exports only after a failure or a snapshot, of one
         /// that only 3.4 has, and of those that came later.
         private static let usuallyAbsent = [
@@ -269,12 +274,13 @@ extension RunningMembers {
             }
             let theirs = try await Scrape(port: port, version: .http1_0)
             let ours = try await members.scrape(0)
-            for (family, type) in ours.types {
+            for (family, type) in ours.types where !Self.ownFamilies.contains(family) {
                 let mayBeAbsent = Self.usuallyAbsent.contains { family.hasPrefix($0) }
                 if mayBeAbsent, theirs.types[family] == nil { continue }
                 #expect(theirs.types[family] == type, "\(family)")
                 #expect(theirs.shape(family) == ours.shape(family), "\(family)")
             }
+            #expect(Self.ownFamilies.allSatisfy { ours.types[$0] != nil })
             for family in Self.mixin {
                 let name = ours.types[family] == "histogram" ? family + "_count" : family
                 #expect(ours.sum(name) >= 0, "\(family)")
