@@ -63,7 +63,10 @@ final class SimulatedWork: @unchecked Sendable {  // because one thread drives t
     }
 
     private func fetch(_ restore: ClusterSpec.Restore) throws(OperatorError) {
-        guard let snapshot = world.snapshots[restore.id] else {
+        // An automatic restore repeats the one that the cluster began with.
+        let isRepeat = RestoreOrigin(id: restore.id) != .requested
+        let id = isRepeat ? world.record?.accepted.spec.restore?.id : restore.id
+        guard let snapshot = id.flatMap({ world.snapshots[$0] }) else {
             throw OperatorError(.notFound, "restore \(restore.id) has no snapshot")
         }
         var prepared = PreparedRestore(restore, tried: world.wallNow)
