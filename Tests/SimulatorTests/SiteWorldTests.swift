@@ -6,9 +6,9 @@ import Testing
 @Suite(.serialized) struct SiteWorldTests {
     /// `SITE_SEEDS=n` runs so many.
     @Test func `a fixed batch of seeds reaches every operation and breaks no rule`() async throws {
-        let count = environment("SITE_SEEDS") ?? "16"
+        let count = environment("SITE_SEEDS") ?? "18"
         let summary = try await expectNoViolation(["--first", "1", "--seeds", count])
-        guard summary.seeds >= 16 else { return }
+        guard summary.seeds >= 18 else { return }
         #expect(summary.occasions["promotionChecked"] != nil)
         for (counter, reached) in summary.occasions {
             #expect(reached > 0, "\(counter)")
