@@ -209,7 +209,8 @@ extension RunningCluster {
             try files.removeItem(atPath: "\(folder)/\(name)")
         }
         let members = "\(stateDirectory)/clusters/default/quickstart/members"
-        for name in try files.contentsOfDirectory(atPath: members) where !name.hasPrefix(".") {
+        for name in try files.contentsOfDirectory(atPath: members)
+        where name.hasPrefix("quickstart-") {
             try files.removeItem(atPath: "\(members)/\(name)/data")
         }
         _ = try await operatorCommand("up", "quickstart")
