@@ -12,7 +12,7 @@ extension BackupSeries {
     }
 
     /// Removes what was to go for a day, and what uploads have left that ended long ago. The
-    /// manifest goes first: without one nobody takes the rest for a backup.
+    /// manifest goes first: without it, the rest does not count as a backup.
     ///
     /// - Returns: The names of the backups that are gone.
     /// - Throws: The first error, after trying the other objects too.
@@ -76,7 +76,7 @@ extension BackupSeries {
                 failures.append(error)
             }
         }
-        // Whoever may not look for them has to have the bucket's own rules see to them.
+        // Without permission to list them, the bucket's lifecycle rules must remove them.
         try? store.abandonUploads(folder, before: limit)
         if let failure = failures.first { throw failure }
         return gone

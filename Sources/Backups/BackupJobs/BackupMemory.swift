@@ -11,7 +11,7 @@ struct BackupMemory: Hashable, Codable {
     var backups: [Backup] = []
     /// Those that an `EtcdBackup` asked for, by its name. A backup that is let go stays taken.
     var requested: [String: BackupObservation.Summary]?
-    /// Those that the store has lost, until somebody deletes them by their names.
+    /// Those that the store has lost, until a user deletes them by name.
     var lost: [Backup]?
     var problems: [String: String] = [:]
     var tried: Timestamp?
@@ -46,7 +46,7 @@ struct BackupMemory: Hashable, Codable {
     /// The name that a problem of the log has.
     private static let log = "log"
 
-    /// - Parameter last: The store should have this; nil where nobody can tell.
+    /// - Parameter last: The store should have this; nil if that is unknown.
     mutating func take(_ contents: BackupSeries.Contents, _ last: StoredChange?) {
         looked = host.clocks.wallNow()
         backups = contents.kept.suffix(BackupMemory.most).map(\.brief)
@@ -143,7 +143,7 @@ extension BackupMemory {
     /// What the store should have.
     var known: [Backup] { backups + (lost ?? []) }
 
-    /// Begins anew with what the store has.
+    /// Starts over from the store's contents.
     mutating func forgetLost() {
         for backup in lost ?? [] { problems[backup.name] = nil }
         lost = nil

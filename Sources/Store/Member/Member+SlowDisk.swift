@@ -83,7 +83,7 @@ extension Member {
         let (status, timeout) = (raftStatus, configuration.electionTicks)
         if status.commit != slowDisk.commit.index { slowDisk.commit = (status.commit, now) }
         let isWALStalled = walTicks >= 3 * timeout
-        // A large commit takes seconds on a healthy disk, and delays nobody until memory is full.
+        // A large commit takes seconds on a healthy disk, and blocks nothing until memory is full.
         let isBackendStalled = backendTicks >= (isApplyBlocked ? 3 : 10) * timeout
         let isOutrun = isWALStalled && !isStable(status.commit)
         let isFull = isBackendStalled && isApplyBlocked

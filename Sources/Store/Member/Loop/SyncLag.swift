@@ -3,7 +3,7 @@ import Raft
 /// Compares how long a leader's own disk takes for an entry with how long a quorum takes.
 ///
 /// A quorum can be faster only without the leader. If every disk is slow, both take as long, and
-/// a change of leader would help nobody.
+/// a change of leader would not help.
 struct SyncLag {
     /// The leader is late if it takes this many times as long as the quorum lately did at worst.
     private static let factor = 4
