@@ -37,9 +37,9 @@ let programs: [Target] = [
             "AdoptionPlan", "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs",
             "BuildCommit",
             "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "EtcdAdmin",
-            "EtcdClient", "KubernetesAPI", "KubernetesRuntime", "Machine", "MachineOperator",
-            "MachinePorts", "OperatorMetrics", "Planning", "StateFiles", "StatusPage",
-            "SystemClock", "TLS", "YAML", logging, arguments, nioPosix,
+            "EtcdClient", "EtcdProto", "KubernetesAPI", "KubernetesRuntime", "Machine",
+            "MachineOperator", "MachinePorts", "OperatorMetrics", "Planning", "StateFiles",
+            "StatusPage", "SystemClock", "TLS", "YAML", logging, arguments, nioPosix,
         ]
     ),
     .plugin(name: "RecordCommit", capability: .buildTool()),
@@ -60,7 +60,7 @@ let store: [Target] = [
         name: "Member",
         dependencies: [
             "Checksum", "Cryptography", "DiskIO", "EtcdProto", "Keyspace", "PlainText",
-            "ProtobufWire", "Raft", "Storage", protobuf, logging,
+            "ProtobufWire", "Raft", "Storage", heaps, protobuf, logging,
         ]
     ),
     .target(

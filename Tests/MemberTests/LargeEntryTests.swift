@@ -38,6 +38,18 @@ import Testing
         #expect(renewals[2] == .notFound)
     }
 
+    @Test func `after a stall, a renewal waits for the quorum but not for queued writes`() {
+        var isDeleted = false
+        lone.member.propose(deletion) { _ in isDeleted = true }
+        while lone.member.committedIndex == lone.member.appliedIndex { lone.takeTurn() }
+        lone.member.doubtLeadership()
+        var renewal: Member.Renewal?
+        lone.member.renewLease(LeaseID(1)) { renewal = $0 }
+        #expect(renewal == nil)
+        lone.takeTurn()
+        #expect(renewal == .renewed(ttl: 60) && !isDeleted)
+    }
+
     @Test func `a crash in the middle loses nothing of it`() throws {
         let revision = lone.member.keyspace.revision
         lone.member.propose(deletion) { _ in }

@@ -185,4 +185,20 @@ import Testing
         #expect(lone.renew(1) == .renewed(ttl: 600))
         #expect(lone.member.keyspace.lease(LeaseID(1))?.remainingTTL == 0)
     }
+
+    @Test func `a checkpoint that is proposed during a renewal does not outlast it`() throws {
+        let lone = try LoneMember {
+            $0.leaseCheckpoint = true
+            $0.leaseCheckpointSeconds = 1
+        }
+        try lone.grant(1, ttl: 8)
+        lone.tick(25)
+        var renewal: Member.Renewal?
+        lone.member.renewLease(LeaseID(1)) { renewal = $0 }
+        // The log is slow, and the next checkpoint follows the entry that clears the last.
+        for _ in 0..<11 { lone.member.tick() }
+        lone.settle()
+        #expect(renewal == .renewed(ttl: 8))
+        #expect(lone.member.keyspace.lease(LeaseID(1))?.remainingTTL == 0)
+    }
 }

@@ -154,6 +154,26 @@ import Testing
         #expect(Set(ended).count == 10_000)
     }
 
+    @Test(arguments: [("", 2), ("other", 5)] as [(String, Int64)])
+    func `a flood of expired leases does not hold back another's`(user: String, ttl: Int64) {
+        var lessor = Lessor(Lessor.Rules(tickMilliseconds: 100))
+        lessor.promote([], electionTicks: 10)
+        for number in 1...25_000 as ClosedRange<Int64> { lessor.granted(Self.lease(number, 5)) }
+        lessor.advance(by: 51)
+        #expect(lessor.takeExpired(atMost: .max).count == 100)
+        lessor.granted(Self.lease(99_999, ttl), to: user)
+        lessor.advance(by: Int(ttl) * 10 + 1)
+        #expect(lessor.takeExpired(atMost: .max).contains(LeaseID(99_999)))
+    }
+
+    @Test func `a new primary does not put a lease off for a flood of shorter ones`() {
+        var lessor = Lessor(Lessor.Rules(tickMilliseconds: 100))
+        let flood = (1...25_000).map { Self.lease($0, 5) }
+        lessor.promote(flood + [Self.lease(99_999, 6)], electionTicks: 10)
+        lessor.advance(by: 71)
+        #expect(lessor.takeExpired(atMost: .max).contains(LeaseID(99_999)))
+    }
+
     @Test func `leases that come and go take no room for long`() {
         var lessor = Lessor(Lessor.Rules(tickMilliseconds: 100, checkpointSeconds: 300))
         lessor.promote([], electionTicks: 10)
@@ -200,15 +220,20 @@ import Testing
         let first = lessor.takeCheckpoints() + lessor.takeCheckpoints()
         #expect(first.map(\.lease.rawValue) == [1, 2, 3])
         #expect(first.allSatisfy { $0.remaining == 400 })
-        #expect(lessor.isBeingCheckpointed(LeaseID(1)))
+        #expect(lessor.pendingCheckpoint(of: LeaseID(1)) == 3_001)
         #expect(lessor.takeCheckpoints().isEmpty)
         for point in first {
             lessor.checkpointed(Self.lease(point.lease.rawValue, 700, remaining: 400))
         }
-        #expect(!lessor.isBeingCheckpointed(LeaseID(1)))
+
         lessor.advance(by: 3_001)
         let second = lessor.takeCheckpoints() + lessor.takeCheckpoints()
         #expect(second.map(\.remaining) == [100, 100, 100])
+        // A renewal that began before the second checkpoint has not cleared it.
+        lessor.cleared(LeaseID(1), ofCheckpoint: 3_001)
+        #expect(lessor.pendingCheckpoint(of: LeaseID(1)) == 6_002)
+        lessor.cleared(LeaseID(1), ofCheckpoint: 6_002)
+        #expect(lessor.pendingCheckpoint(of: LeaseID(1)) == nil)
         lessor.advance(by: 4_000)
         #expect(lessor.takeCheckpoints().isEmpty)
         #expect(lessor.takeExpired(atMost: .max).count == 4)

@@ -20,6 +20,7 @@ final class LoneMember {
     /// What a crash would cost: the markers of the log, the batches of the backend.
     var losesMarkers = false
     var losesBatches = false
+    private(set) var loggedWrites: [LoggedWrite] = []
 
     private static let directory = "/data/member/wal"
 
@@ -89,6 +90,7 @@ final class LoneMember {
     @discardableResult
     func takeTurn() -> Bool {
         let turn = member.turn(backendDue: true)
+        loggedWrites += turn.loggedWrites
         do {
             if let log = turn.log {
                 try wal.append(log.batch.entries, hardState: log.batch.hardState)

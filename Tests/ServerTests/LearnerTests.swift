@@ -2,6 +2,7 @@ import EtcdClient
 import EtcdProto
 import GRPC
 import NIOCore
+import NIOPosix
 import Server
 import Testing
 
@@ -9,13 +10,12 @@ extension RunningMembers {
     /// How a learner responds to clients and readiness probes.
     @Suite(.timeLimit(.minutes(2))) struct LearnerTests {
         @Test(arguments: ["3.5", "3.6"])
-        func `a learner is not ready and refuses with the code of its announced version`(
+        func `a learner is not ready and refuses in a form that each client retries`(
             level: String
         ) async throws {
             let machines = try Machines(2)
             let flags = ["--compatibility=\(level)"]
-            let code: GRPCCode = level == "3.5" ? .unavailable : .failedPrecondition
-            let refusal = GRPCStatus(code, "etcdserver: rpc not supported for learner")
+            let refusal = GRPCStatus(.unavailable, "etcdserver: rpc not supported for learner")
             do {
                 try await machines.start(0, "m0", state: "new", extra: flags)
                 let voter = machines.client(0)
@@ -30,7 +30,25 @@ extension RunningMembers {
                 }
                 #expect(error?.status == refusal)
                 let port = machines.clientPort(1)
-                try await WatchClient.with(port: port) { watcher in
+                let connection = try await GRPCConnection.connect(
+                    host: "127.0.0.1",
+                    port: port,
+                    group: MultiThreadedEventLoopGroup.singleton
+                )
+                let retried = [
+                    "3.5": GRPCStatus(.unavailable, "there is no connection available"),
+                    "3.7": GRPCStatus(.failedPrecondition, refusal.message),
+                ]
+                for (version, status) in retried {
+                    let metadata: Metadata = ["client-api-version": version]
+                    let client = AuthClient(connection: connection, metadata: metadata)
+                    await #expect(throws: status) {
+                        let _: PutResponse = try await client.call("KV/Put", PutRequest.self)
+                    }
+                }
+                await connection.close()
+                let current: Metadata = ["client-api-version": "3.7"]
+                try await WatchClient.with(port: port, metadata: current) { watcher in
                     let status = await watcher.end()
                     #expect(status == refusal)
                 }

@@ -1,4 +1,5 @@
 import DiskIO
+import Glibc
 import Logging
 import Server
 import Testing
@@ -25,6 +26,29 @@ import Testing
 
     private func text(of name: String) throws -> String {
         String(decoding: try disk.read("\(directory.path)/\(name)"), as: UTF8.self)
+    }
+
+    @Test func `a pipe that nobody reads costs lines, and delays nobody`() throws {
+        let path = "\(directory.path)/pipe"
+        try #require(unsafe mkfifo(path, 0o600) == 0)
+        let pipe = unsafe open(path, O_RDWR | O_NONBLOCK)
+        let sink = try LogSink(outputs(["--log-outputs=\(path)"]))
+        let logger = Logger(label: "test") { _ in
+            LineLogHandler(level: .info, asJSON: true, sink: sink)
+        }
+        for _ in 0..<100 { logger.info("\(String(repeating: "x", count: 100_000))") }
+        var (text, buffer) = ("", [UInt8](repeating: 0, count: 1 << 16))
+        while !text.contains("dropped log lines") {
+            let count = unsafe read(pipe, &buffer, buffer.count)
+            if count <= 0 { logger.info("next") }
+            let news = buffer.prefix(max(0, count)).filter { $0 != UInt8(ascii: "x") }
+            text += String(decoding: news, as: UTF8.self)
+            usleep(1_000)
+        }
+        while unsafe read(pipe, &buffer, buffer.count) > 0 { usleep(10_000) }
+        sink.flush()
+        close(pipe)
+        #expect(text.contains(#""lines":"5"#) || text.contains(#""lines":"6"#))
     }
 
     @Test func `every file gets each line, appended, with its caller`() throws {

@@ -247,7 +247,8 @@ extension RunningMembers {
             "etcd_network_peer_sent_failures_total", "etcd_debugging_mvcc_db_total_size_in_bytes",
             "etcd_network_known_peers", "etcd_server_feature_enabled", "etcd_server_healthcheck",
             "etcd_server_range_duration_seconds", "etcd_server_request_duration_seconds",
-            "etcd_server_client_requests_total",
+            "etcd_server_client_requests_total", "etcd_disk_wal_write_duration_seconds",
+            "process_network_",
         ]
 
         @Test func `every family has etcd's name, type, labels and buckets`() async throws {
@@ -275,6 +276,7 @@ extension RunningMembers {
             let theirs = try await Scrape(port: port, version: .http1_0)
             let ours = try await members.scrape(0)
             for (family, type) in ours.types where !Self.ownFamilies.contains(family) {
+                if family.hasPrefix("etcd_server_user_") { continue }
                 let mayBeAbsent = Self.usuallyAbsent.contains { family.hasPrefix($0) }
                 if mayBeAbsent, theirs.types[family] == nil { continue }
                 #expect(theirs.types[family] == type, "\(family)")

@@ -74,6 +74,8 @@ actor TestCluster {
         )
     }
 
+    func eventLoop(_ index: Int) -> any EventLoop { Array(group.makeIterator())[index] }
+
     func startAll() async throws {
         for index in 0..<size { try await start(index) }
     }

@@ -30,6 +30,13 @@ extension EtcdClient {
         return try await call("Maintenance/HashKV", request, timeout: timeout)
     }
 
+    /// What the member's clients have done recently. Upstream etcd responds with Unimplemented.
+    package func top(
+        timeout: TimeAmount = EtcdClient.defaultTimeout
+    ) async throws(EtcdClientError) -> TopResponse {
+        try await call("Clients/Top", in: "etcdmember", TopRequest(), timeout: timeout)
+    }
+
     /// Lists, raises or lowers alarms.
     package func alarm(
         _ request: AlarmRequest,

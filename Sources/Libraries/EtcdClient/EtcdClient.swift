@@ -65,13 +65,14 @@ package actor EtcdClient {
     /// One unary method of etcd's API, for the operations that have no function of their own.
     package func call<Answer: SwiftProtobuf.Message>(
         _ operation: String,
+        in api: String = "etcdserverpb",
         _ request: some SwiftProtobuf.Message,
         timeout: TimeAmount = EtcdClient.defaultTimeout
     ) async throws(EtcdClientError) -> Answer {
         let due = NIODeadline.now() + timeout
         do throws(GRPCStatus) {
             let bytes = try encode(request)
-            return try decode(await introduced("/etcdserverpb.\(operation)", bytes, by: due))
+            return try decode(await introduced("/\(api).\(operation)", bytes, by: due))
         } catch {
             throw EtcdClientError(endpoint: endpoint, operation: operation, status: error)
         }

@@ -27,8 +27,8 @@ package struct Exposition {
         write("", labels, String(value))
     }
 
-    package mutating func add(seconds: Double) {
-        write("", [], Self.number(seconds))
+    package mutating func add(seconds: Double, _ labels: Labels = []) {
+        write("", labels, Self.number(seconds))
     }
 
     package mutating func add(histogram: Histogram, _ labels: Labels = []) {

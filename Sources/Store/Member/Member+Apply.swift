@@ -137,6 +137,7 @@ extension Member {
     {
         applyObserver?.didApply(command.request, outcome.result)
         if !outcome.changes.isEmpty { output.changes.append(outcome.changes) }
+        if writeLog.isEnabled { output.loggedWrites += writeLog.applied(command.request, outcome) }
         guard case .success(let response) = outcome.result else { return outcome.result }
         leases.applied(command.request)
         if case .auth = response { tokens.applied(command.request, index: command.index.rawValue) }

@@ -1,6 +1,6 @@
 import EtcdProto
 import Keyspace
-import Raft
+package import Raft
 
 /// What a member knows about its leader's health, and what still waits for a former leader.
 struct Failover {
@@ -35,6 +35,15 @@ struct Failover {
 extension Member {
     private var isLeaderSilent: Bool {
         failover.silentTicks > configuration.electionTicks / 2
+    }
+
+    /// For a leader that is too busy to take a turn; empty on any other member. They commit and
+    /// confirm nothing, so to Raft they are like delayed copies of its own heartbeats.
+    package var extraHeartbeats: [Message] {
+        guard isLeader else { return [] }
+        return raft.status.progress.filter { $0.id != raft.id }.map {
+            Message(kind: .heartbeat, to: $0.id, from: raft.id, term: term)
+        }
     }
 
     func countLeaderSilence() {

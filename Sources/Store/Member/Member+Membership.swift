@@ -45,7 +45,10 @@ extension Member {
         reply: @escaping MembersReply
     ) {
         guard isLeader else { return reply(.failure(.notLeader)) }
-        change(.promote(id), timeoutTicks, reply)
+        change(.promote(id), timeoutTicks) { [weak self] result in
+            if case .success = result { self?.counters.promotions += 1 }
+            reply(result)
+        }
     }
 
     package func updateMember(

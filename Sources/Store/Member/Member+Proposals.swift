@@ -13,10 +13,12 @@ extension Member {
     ///   - timeoutTicks: how long to wait; nil means etcd's request timeout.
     ///   - asLeader: the proposal is a leader's decision: it is withdrawn when this member is
     ///     deposed, for its successor may know better.
+    ///   - author: for the write log; evaluated only if that is on.
     package func propose(
         _ request: consuming InternalRaftRequest,
         timeoutTicks: Int? = nil,
         asLeader: Bool = false,
+        author: @autoclosure () -> WriteAuthor? = nil,
         reply: @escaping (Result<ApplyResponse, EtcdError>) -> Void
     ) {
         if let error = overload(isRevocation: request.hasLeaseRevoke) {
@@ -36,6 +38,9 @@ extension Member {
             reply(result.map(\.response))
         }
         waiter.isLeaders = asLeader
+        if writeLog.isEnabled, let author = author() {
+            writeLog.proposed(request.header.id, by: author)
+        }
         propose(.command(data), id: request.header.id, waiter, timeoutTicks)
     }
 

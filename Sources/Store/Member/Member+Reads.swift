@@ -13,6 +13,13 @@ extension Member {
         hasNewWork = true
     }
 
+    /// Like `read`, but does not wait for the committed entries to be applied.
+    func askQuorum(_ reply: @escaping (EtcdError?) -> Void) {
+        let deadline = now + configuration.requestTimeoutTicks
+        reads.add(ReadRounds.Reader(deadline: deadline, needsState: false, reply: reply))
+        hasNewWork = true
+    }
+
     /// Asks the leader on behalf of all who wait, once the question of before is answered.
     func beginReadRound() {
         guard reads.isDue, canAskForReadIndex else { return }

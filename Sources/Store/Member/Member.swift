@@ -48,6 +48,7 @@ package final class Member {
     var reads = ReadRounds()
     var failover = Failover()
     var tokens: SimpleTokens
+    var writeLog: WriteLog
     /// Something has come up that going round once more can act on: a request, a new leader, a
     /// change of the group.
     var hasNewWork = false
@@ -104,6 +105,7 @@ package final class Member {
         self.keyspace = keyspace
         self.backend = backend
         quota = Quota(configured: configuration.quotaBackendBytes)
+        writeLog = WriteLog(prefixes: configuration.writeLogPrefixes)
         let tokenMilliseconds = configuration.simpleTokenSeconds * 1_000
         tokens = SimpleTokens(ttl: configuration.ticks(milliseconds: tokenMilliseconds))
         keyspace.compactionBatchLimit = configuration.compactionBatchLimit

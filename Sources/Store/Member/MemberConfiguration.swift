@@ -52,6 +52,8 @@ package struct MemberConfiguration: Sendable {
     package var leaseCheckpointPersist = false
     /// A simple token expires after it has been unused for this long.
     package var simpleTokenSeconds = 300
+    /// Writes to keys with one of these prefixes appear in `Turn.loggedWrites`.
+    package var writeLogPrefixes: [[UInt8]] = []
 
     /// How much unfinished work is taken before clients are told `too many requests`.
     package var limits = Limits()

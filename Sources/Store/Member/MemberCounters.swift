@@ -18,6 +18,8 @@ package struct MemberCounters: Sendable {
     package internal(set) var timesBehind = 0
     package internal(set) var leasesRenewed = 0
     package internal(set) var leasesExpired = 0
+    /// Learners that this member promoted as leader.
+    package internal(set) var promotions = 0
 }
 
 extension Member {
@@ -29,6 +31,7 @@ extension Member {
         counters = former.counters
         keyspace.counters = former.keyspace.counters
         applyObserver = former.applyObserver
+        writeLog = former.writeLog
     }
 
     func fail(_ waiter: Waiters.Waiter, with error: EtcdError) {

@@ -1,4 +1,4 @@
-import NIOCore
+package import NIOCore
 package import Prometheus
 
 /// Counts the calls of one method. Confined to the event loop that serves them.
@@ -17,6 +17,10 @@ package final class MethodMetrics {
     private let onStart: ((ServerCall) -> Void)?
     private let onEnd: ((ServerCall, Outcome) -> Void)?
     private var lastSentSize = 0
+    /// Told of each request of a stream.
+    package var onReceived: ((ServerStream, ByteBuffer) -> Void)?
+    /// Told of the size of each response of a stream.
+    package var onSent: ((ServerStream, Int) -> Void)?
 
     /// How a call ended.
     package struct Outcome {

@@ -13,6 +13,10 @@ package class ServerCall {
     package fileprivate(set) final var isCancelled = false
     /// Called once if the call is cancelled before it was answered.
     package final var onCancel: (() -> Void)?
+    /// Set by the application once it knows who calls.
+    package final var user: String?
+    /// Whatever the application wants to keep for as long as the call lasts.
+    package final var context: AnyObject?
 
     /// The status with which `abort` ended the call.
     private(set) final var abortStatus: GRPCStatus?

@@ -54,6 +54,7 @@ package final class ServerStream: ServerCall {
     package func send(_ message: OutgoingMessage) {
         guard !isOver else { return }
         metrics?.sent(message)
+        metrics?.onSent?(self, message.size)
         if let local { return local.enqueue(message) }
         connection?.enqueue(message, self)
         connection?.resumeSending(self)
@@ -115,6 +116,7 @@ package final class ServerStream: ServerCall {
                 consume(before - chunk.readableBytes)
                 guard let message else { continue }
                 metrics?.received(message)
+                metrics?.onReceived?(self, message)
                 onMessage(message)
             }
             settleHeldBytes()

@@ -166,6 +166,7 @@ package final class Machine {
         configuration.limits.pendingBytes = options.pendingBytes
         configuration.quotaBackendBytes = options.quotaBytes
         configuration.preVote = options.preVote
+        configuration.writeLogPrefixes = [[]]
         configuration.strictReconfigCheck = options.strictReconfigCheck
         if let seconds = options.checkpointSeconds {
             configuration.leaseCheckpoint = true

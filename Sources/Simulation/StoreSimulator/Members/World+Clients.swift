@@ -98,8 +98,12 @@ extension World {
             command.header.id = World.requestID(token)
             member.propose(
                 command,
-                timeoutTicks: options.requestTimeoutTicks
+                timeoutTicks: options.requestTimeoutTicks,
+                author: .client(user: "", address: "")
             ) { [unowned self] result in
+                if case .success(.put(let put)) = result {
+                    writeLog.acknowledged.append(put.header.revision)
+                }
                 conclude(token, index, result.map { Operation.Response($0, to: request) })
             }
         }

@@ -196,6 +196,7 @@ extension World {
         machine.isBackendDue = false
         check(member, index, appliedBefore: before)
         report(chronicle.check(turn.changes, of: machine.name))
+        report(writeLog.check(turn.loggedWrites, of: machine.name, chronicle))
         publish(turn, member, index)
         if let log = turn.log {
             stage.note(.write, index, log.number, UInt64(log.batch.entries.count)) {
@@ -217,6 +218,10 @@ extension World {
             machine.enqueueRelease(before: release)
         }
         for message in turn.messages { send(message, from: index) }
+        if turn.changes.contains(where: { $0.count > 1 }) {
+            // A server sends these while it publishes a large revision.
+            for message in member.extraHeartbeats { send(message, from: index) }
+        }
         if turn.mustReopen { return reopen(index) }
         for message in turn.snapshots {
             sendSnapshot(message, from: index)

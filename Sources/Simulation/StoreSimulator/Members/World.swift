@@ -52,6 +52,7 @@ package final class World {
     var appliedOnce = AppliedOnceChecker()
     var memberships = MembershipChecker()
     var chronicle: Chronicle
+    var writeLog = WriteLogChecker()
     var leases = LeaseChecker()
     /// When a leader last came to decide about leases.
     var lastPromotion = 0

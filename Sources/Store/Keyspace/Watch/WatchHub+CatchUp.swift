@@ -26,7 +26,7 @@ extension WatchHub {
             for position in set.catchingUp.indices.reversed() {
                 let watcher = set.catchingUp[position]
                 guard (first...last).contains(watcher.next),
-                    let events = set.selection(for: watcher, keyspace, &eventsNumber)
+                    let events = set.selection(for: watcher, keyspace, &eventsNumber, meter)
                 else { continue }
                 if hasRoom(watcher.stream, for: events) {
                     tell(watcher, events, revision: revision)
@@ -35,7 +35,7 @@ extension WatchHub {
                     stall(watcher)
                 }
             }
-            set.clearEvents()
+            set.clearEvents(meter)
         }
         concerned.removeAll(keepingCapacity: true)
         advance(from: first, through: last)
@@ -64,6 +64,7 @@ extension WatchHub {
     }
 
     private func note(_ row: RecordKey, _ value: Span<UInt8>) {
+        meter.count()
         guard let fields = RecordFields(value) else {
             fatalError("the record of revision \(row.revision) is damaged")
         }

@@ -21,7 +21,7 @@ extension WatchHub {
         }
         for set in concerned {
             while sendNextBatch(of: set, keyspace) {}
-            set.clearEvents()
+            set.clearEvents(meter)
         }
         concerned.removeAll(keepingCapacity: true)
         runPostponedRequests()
@@ -55,6 +55,7 @@ extension WatchHub {
                 for: watcher,
                 keyspace,
                 &eventsNumber,
+                meter,
                 mostBytes: limits.batchBytes
             )
             guard let events else { continue }
@@ -80,6 +81,7 @@ extension WatchHub {
 
     /// The event is made only if it is asked for, and only once.
     private func visitSets(of change: Change, _ body: (WatcherSet, () -> WatchEvent) -> Void) {
+        meter.count()
         guard let key = Record(change.record)?.key else {
             fatalError("cannot decode the change at revision \(change.revision)")
         }
@@ -117,7 +119,7 @@ extension WatchHub {
         let known = revision
         revision = keyspace.revision
         sweep = 0
-        for set in concerned { set.clearEvents() }
+        for set in concerned { set.clearEvents(meter) }
         concerned = []
         preparedChanges = 0
         defer { runPostponedRequests() }

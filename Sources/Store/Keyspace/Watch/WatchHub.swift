@@ -22,6 +22,7 @@
 package final class WatchHub {
     /// The last revision that was published.
     package internal(set) var revision: Int64
+    package let meter = EventMeter()
     let limits: Limits
     var index = WatcherIndex()
     var streams: [WatchStreamID: WatchStream] = [:]

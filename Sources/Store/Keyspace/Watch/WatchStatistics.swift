@@ -9,6 +9,8 @@ package struct WatchStatistics: Sendable {
 }
 
 extension WatchHub {
+    package func watchCount(on id: WatchStreamID) -> Int { streams[id]?.watchers.count ?? 0 }
+
     package var statistics: WatchStatistics {
         var slow = catchingUp.count
         for stream in streams.values { slow += stream.stalled.count { $0.state == .stalled } }

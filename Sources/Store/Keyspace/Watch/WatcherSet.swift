@@ -58,7 +58,8 @@ final class WatcherSet {
         events.append(event)
     }
 
-    func clearEvents() {
+    func clearEvents(_ meter: EventMeter) {
+        while events.popLast() != nil { meter.count() }
         events = []
         selections = []
     }
@@ -71,6 +72,7 @@ final class WatcherSet {
         for watcher: Watcher,
         _ keyspace: Keyspace,
         _ number: inout UInt64,
+        _ meter: EventMeter,
         mostBytes: Int = .max
     ) -> WatchEvents? {
         let key = Selection(first: firstEvent(from: watcher.next), content: watcher.options.content)
@@ -82,6 +84,7 @@ final class WatcherSet {
             if size >= mostBytes, event.revision.main != list.last?.revision.main { break }
             let wantsPrevious = key.content.contains(.previous)
             let told = wantsPrevious ? event.withPrevious(in: keyspace) : event.withoutPrevious
+            meter.count()
             list.append(told)
             size += told.size
         }

@@ -14,7 +14,7 @@ final class LeaseManager {
         /// The member stalled long enough for another leader to be elected and to renew any lease.
         /// No lease is renewed or expired until a quorum confirms this member's leadership.
         case unconfirmed
-        /// A linearizable read is in flight to confirm it.
+        /// A quorum is being asked to confirm it.
         case confirming
     }
 
@@ -74,16 +74,18 @@ final class LeaseManager {
             expiredRenewals[id, default: []].append(reply)
             return
         }
-        guard lease.remainingTTL > 0 || lessor.isBeingCheckpointed(id) else {
+        guard lease.remainingTTL > 0 || lessor.pendingCheckpoint(of: id) != nil else {
             lessor.renew(id)
             member.counters.leasesRenewed += 1
             return reply(.renewed(ttl: lease.grantedTTL))
         }
         // Clear the checkpoint first, or the next leader would grant only the checkpointed TTL.
+        let earlier = lessor.pendingCheckpoint(of: id)
         proposeCheckpoints([(lease: id, remaining: 0)]) { [weak self] error in
             if let error {
                 return reply(error == .leaderChanged ? .notPrimary : .failed(error))
             }
+            if let earlier { self?.lessor.cleared(id, ofCheckpoint: earlier) }
             self?.finishRenewal(id, reply)
         }
     }
@@ -163,7 +165,7 @@ final class LeaseManager {
             request.identity = AuthIdentity(name: AuthStore.root, revision: revision)
         }
         pendingRevocations += 1
-        member.propose(request, asLeader: true) { [weak self] result in
+        member.propose(request, asLeader: true, author: .expiry) { [weak self] result in
             self?.pendingRevocations -= 1
             if case .success = result { self?.member.counters.leasesExpired += 1 }
             guard case .failure(let error) = result, error != .leaseNotFound else { return }
@@ -196,7 +198,8 @@ final class LeaseManager {
     func applied(_ request: InternalRaftRequest) {
         if request.hasLeaseGrant {
             let id = LeaseID(request.leaseGrant.id)
-            if let lease = member.keyspace.lease(id) { lessor.granted(lease) }
+            let user = request.header.username
+            if let lease = member.keyspace.lease(id) { lessor.granted(lease, to: user) }
         }
         if request.hasLeaseRevoke {
             let id = LeaseID(request.leaseRevoke.id)
@@ -261,7 +264,7 @@ final class LeaseManager {
         leadership = .confirming
         confirmationRound += 1
         let (term, round) = (member.term, confirmationRound)
-        member.read { [weak self] error in
+        member.askQuorum { [weak self] error in
             guard let self, leadership == .confirming, confirmationRound == round else { return }
             let isConfirmed = error == nil && member.isLeader && member.term == term
             leadership = isConfirmed ? .confirmed : .unconfirmed

@@ -13,6 +13,9 @@ package import Keyspace
 ///
 /// Renewing is by far what happens most, so it only notes the new deadline: the heap keeps the old
 /// one, and when that comes up the lease goes back in with the new.
+///
+/// Revocations have a rate limit. Expired leases wait for it in groups that take turns, so that one
+/// client's flood does not keep another's lock held.
 package struct Lessor {
     package struct Rules: Hashable, Sendable {
         package var tickMilliseconds: Int
@@ -31,15 +34,24 @@ package struct Lessor {
         }
     }
 
+    /// The best guess at a lease's client. Users are not stored with leases, so a new primary can
+    /// tell clients apart only by their TTLs.
+    private struct Group: Hashable {
+        var user = ""
+        let ttl: Int64
+    }
+
     private struct Entry {
-        var ttl: Int64
+        let group: Group
         var deadline: Int
-        /// Of its one item in the heap that counts.
-        var dueAt: Int
+        /// Of its one item in the heap that counts; nil while it waits among the expired.
+        var dueAt: Int?
         /// The same of checkpoints; nil for none.
         var checkpointAt: Int?
-        /// A checkpoint was proposed and may still come through the log.
-        var isBeingCheckpointed = false
+        /// When its last checkpoint was proposed, unless a renewal has cleared that.
+        var pendingCheckpoint: Int?
+
+        var ttl: Int64 { group.ttl }
     }
 
     private let rules: Rules
@@ -48,6 +60,7 @@ package struct Lessor {
     private var late: Int = 0
     private var entries: [LeaseID: Entry] = [:]
     private var due = TickHeap()
+    private var expired = FairQueue<Group, LeaseID>()
     private var checkpoints = TickHeap()
     package private(set) var isPrimary = false
 
@@ -79,23 +92,29 @@ package struct Lessor {
             let left = lease.remainingTTL > 0 ? lease.remainingTTL : lease.grantedTTL
             return (lease: lease, at: present + electionTicks + ticks(left))
         }
-        deadlines.sort { ($0.at, $0.lease.id) < ($1.at, $1.lease.id) }
+        deadlines.sort {
+            ($0.lease.grantedTTL, $0.at, $0.lease.id) < ($1.lease.grantedTTL, $1.at, $1.lease.id)
+        }
         spread(&deadlines)
         for (lease, deadline) in deadlines {
-            entries[lease.id] = Entry(ttl: lease.grantedTTL, deadline: deadline, dueAt: deadline)
+            let group = Group(ttl: lease.grantedTTL)
+            entries[lease.id] = Entry(group: group, deadline: deadline, dueAt: deadline)
             due.push(TickHeap.Item(tick: deadline, lease: lease.id))
             scheduleCheckpoint(of: lease)
         }
     }
 
     /// Leases that were granted over a long time now end together. Those that are too many for
-    /// their moment get a later one, so that they can still be renewed until they end.
+    /// their moment get a later one, so that they can still be renewed until they end. Only leases
+    /// with the same TTL put each other off.
     private func spread(_ deadlines: inout [(lease: Lease, at: Int)]) {
         let most = max(1, perTick * 3 / 4)
         var tick = 0
         var count = 0
         for position in deadlines.indices {
-            if deadlines[position].at > tick {
+            let ttl = deadlines[position].lease.grantedTTL
+            let isFirst = position == 0 || deadlines[position - 1].lease.grantedTTL != ttl
+            if isFirst || deadlines[position].at > tick {
                 tick = deadlines[position].at
                 count = 0
             } else if count == most {
@@ -112,15 +131,17 @@ package struct Lessor {
         isPrimary = false
         entries = [:]
         due = TickHeap()
+        expired = FairQueue()
         checkpoints = TickHeap()
     }
 
     // MARK: What the log brings
 
-    package mutating func granted(_ lease: Lease) {
+    package mutating func granted(_ lease: Lease, to user: String = "") {
         guard isPrimary else { return }
         let deadline = present + ticks(lease.grantedTTL)
-        entries[lease.id] = Entry(ttl: lease.grantedTTL, deadline: deadline, dueAt: deadline)
+        let group = Group(user: user, ttl: lease.grantedTTL)
+        entries[lease.id] = Entry(group: group, deadline: deadline, dueAt: deadline)
         due.push(TickHeap.Item(tick: deadline, lease: lease.id))
         scheduleCheckpoint(of: lease)
     }
@@ -137,8 +158,13 @@ package struct Lessor {
     }
 
     package mutating func checkpointed(_ lease: Lease) {
-        entries[lease.id]?.isBeingCheckpointed = false
         scheduleCheckpoint(of: lease)
+    }
+
+    /// An entry that was proposed after this checkpoint has cleared it. A later checkpoint may
+    /// still be on its way through the log.
+    package mutating func cleared(_ id: LeaseID, ofCheckpoint checkpoint: Int) {
+        if entries[id]?.pendingCheckpoint == checkpoint { entries[id]?.pendingCheckpoint = nil }
     }
 
     // MARK: Clients
@@ -147,7 +173,7 @@ package struct Lessor {
     package mutating func renew(_ id: LeaseID) {
         guard var entry = entries[id] else { return }
         entry.deadline = present + ticks(entry.ttl)
-        if entry.deadline < entry.dueAt {
+        if entry.deadline < entry.dueAt ?? .max {
             // It was longer before: a new primary is generous.
             entry.dueAt = entry.deadline
             due.push(TickHeap.Item(tick: entry.deadline, lease: id))
@@ -161,8 +187,8 @@ package struct Lessor {
     }
 
     /// A renewal must first see to it that no checkpoint shortens the lease afterwards.
-    package func isBeingCheckpointed(_ id: LeaseID) -> Bool {
-        entries[id]?.isBeingCheckpointed ?? false
+    package func pendingCheckpoint(of id: LeaseID) -> Int? {
+        entries[id]?.pendingCheckpoint
     }
 
     /// The whole seconds that are certainly left; nil for who does not decide.
@@ -178,28 +204,35 @@ package struct Lessor {
     }
 
     /// How many things are planned, among them such as have become void.
-    package var scheduledCount: Int { due.count + checkpoints.count }
+    package var scheduledCount: Int { due.count + expired.count + checkpoints.count }
 
     // MARK: What is due
 
     /// Leases whose time is over, at most so many, and no more than one tick may end. What is not
     /// revoked then comes again.
     package mutating func takeExpired(atMost limit: Int) -> [LeaseID] {
-        var expired: [LeaseID] = []
-        let most = min(limit, perTick)
-        while expired.count < most, let item = due.first, item.tick <= now {
+        while let item = due.first, item.tick <= now {
             due.popFirst()
-            guard var entry = entries[item.lease], entry.dueAt == item.tick else { continue }
+            guard let entry = entries[item.lease], entry.dueAt == item.tick else { continue }
             if entry.deadline <= now {
-                expired.append(item.lease)
-                entry.dueAt = now + max(1, rules.retryMilliseconds / rules.tickMilliseconds)
+                entries[item.lease]?.dueAt = nil
+                expired.append(item.lease, of: entry.group)
             } else {
-                entry.dueAt = entry.deadline
+                schedule(item.lease, at: entry.deadline)
             }
-            entries[item.lease] = entry
-            due.push(TickHeap.Item(tick: entry.dueAt, lease: item.lease))
         }
-        return expired
+        var taken: [LeaseID] = []
+        while taken.count < min(limit, perTick), let id = expired.popFirst() {
+            guard let entry = entries[id], entry.dueAt == nil else { continue }
+            taken.append(id)
+            schedule(id, at: now + max(1, rules.retryMilliseconds / rules.tickMilliseconds))
+        }
+        return taken
+    }
+
+    private mutating func schedule(_ id: LeaseID, at tick: Int) {
+        entries[id]?.dueAt = tick
+        due.push(TickHeap.Item(tick: tick, lease: id))
     }
 
     /// What is left of leases that have not been checkpointed for an interval; in seconds, rounded
@@ -218,7 +251,7 @@ package struct Lessor {
                 let remaining = (milliseconds + 999) / 1_000
                 if remaining < entry.ttl {
                     points.append((item.lease, remaining))
-                    entry.isBeingCheckpointed = true
+                    entry.pendingCheckpoint = now
                 }
                 if remaining > interval {
                     let next = now + ticks(interval)

@@ -13,6 +13,8 @@ import Raft
 struct ReadRounds {
     struct Reader {
         let deadline: Tick
+        /// False if it only wants to know that a quorum has answered.
+        var needsState = true
         let reply: (EtcdError?) -> Void
     }
 
@@ -58,7 +60,12 @@ struct ReadRounds {
     /// The leader answered; an answer to an earlier question does not count.
     mutating func confirm(_ context: [UInt8], at index: LogIndex) {
         guard let round, round.context == context else { return }
-        confirmed.append((index, round.readers))
+        if round.readers.allSatisfy(\.needsState) {
+            confirmed.append((index, round.readers))
+        } else {
+            confirmed.append((.zero, round.readers.filter { !$0.needsState }))
+            confirmed.append((index, round.readers.filter(\.needsState)))
+        }
         self.round = nil
     }
 

@@ -24,6 +24,8 @@ package struct Turn {
     /// What a large entry that follows those has done so far, since the last turn. `changes` will
     /// have all of it again when the entry is applied.
     package var earlyChanges: [Change] = []
+    /// The lines of the write log for those `changes` that this member proposed.
+    package var loggedWrites: [LoggedWrite] = []
     /// Members, their URLs or the removed ids changed: the transport compares `membership` with the
     /// peers that it has.
     package var membershipChanged = false

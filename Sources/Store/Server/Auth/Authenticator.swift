@@ -2,6 +2,7 @@ import EtcdProto
 import GRPC
 import Keyspace
 import Member
+import NIOCore
 import Raft
 import TLS
 
@@ -15,6 +16,12 @@ final class Authenticator {
         case root
         /// Like `root`, for the methods whose errors etcd sends without translating them.
         case rootWithInternalErrors
+    }
+
+    /// Who takes turns with others at work that is queued.
+    enum Party: Hashable {
+        case user(String)
+        case connection(SocketAddress?)
     }
 
     let peerSupport: PeerAuthSupport
@@ -51,6 +58,24 @@ final class Authenticator {
 
     /// The caller, or `anonymous`. A token takes precedence over a certificate.
     func identify(_ call: ServerCall) throws(EtcdError) -> AuthIdentity {
+        let identity = try credentials(of: call)
+        call.user = identity.name
+        return identity
+    }
+
+    /// For logs and statistics; empty if the caller is anonymous or its token is invalid.
+    func name(of call: ServerCall) -> String {
+        if let user = call.user { return user }
+        guard isEnabled || trustsCommonName else { return "" }
+        return (try? identify(call))?.name ?? ""
+    }
+
+    func party(of call: ServerCall) -> Party {
+        let user = isEnabled ? name(of: call) : ""
+        return user.isEmpty ? .connection(call.remoteAddress) : .user(user)
+    }
+
+    private func credentials(of call: ServerCall) throws(EtcdError) -> AuthIdentity {
         if isEnabled, let token = call.authToken { return try identify(token: token) }
         // The gateway's clients are never identified by a certificate, as in etcd.
         guard trustsCommonName, let certificate = call.peerCertificate,

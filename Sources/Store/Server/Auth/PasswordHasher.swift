@@ -1,25 +1,29 @@
 import GRPC
 import Keyspace
+import Member
 import NIOCore
 import NIOPosix
 
 /// Runs bcrypt off the event loop, on at most half of the cores. Anonymous clients can ask for
-/// this work, so the queue is bounded, and the jobs of canceled calls are dropped.
+/// this work, so the queue is fair and bounded, and the jobs of canceled calls are dropped.
 final class PasswordHasher {
     private struct Job {
         let call: ServerCall
         let start: () -> Void
+        let refuse: () -> Void
     }
 
     private let loop: MemberLoop
+    private let auth: Authenticator
     private let cost: Int
-    private var queue = CircularBuffer<Job>()
+    private var queue = FairQueue<Authenticator.Party, Job>()
     private var running = 0
 
     private static let maxRunning = max(1, System.coreCount / 2)
     private static let maxQueued = 4_096
 
-    init(loop: MemberLoop, cost: Int) {
+    init(loop: MemberLoop, auth: Authenticator, cost: Int) {
+        self.auth = auth
         self.loop = loop
         self.cost = cost
     }
@@ -45,9 +49,13 @@ final class PasswordHasher {
         _ done: @escaping Done<Value>,
         _ work: @escaping @Sendable () throws -> Value
     ) {
-        if queue.count >= Self.maxQueued { queue.removeAll { $0.call.isOver } }
-        guard queue.count < Self.maxQueued else { return done(.failure(.tooManyRequests)) }
-        queue.append(Job(call: call, start: { self.run(work, done) }))
+        let job = Job(
+            call: call,
+            start: { self.run(work, done) },
+            refuse: { done(.failure(.tooManyRequests)) }
+        )
+        queue.append(job, of: auth.party(of: call))
+        if queue.count > Self.maxQueued { queue.popLast()?.refuse() }
         startJobs()
     }
 

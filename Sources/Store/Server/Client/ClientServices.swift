@@ -17,21 +17,24 @@ extension ClientServices {
     /// The services themselves, on the member's loop.
     init(_ calls: ServiceCalls, _ watches: WatchService, _ settings: Settings) {
         let loop = calls.loop
+        let accounting = ClientAccounting(calls, watches)
         let base = EtcdRouter(
             kv: KVService(calls, maxOperations: settings.maxTransactionOperations),
             watch: watches,
             cluster: ClusterService(calls),
             maintenance: MaintenanceService(calls, announced: settings.announced),
             auth: AuthService(calls, bcryptCost: settings.auth.bcryptCost),
-            lease: LeaseService(calls)
+            lease: LeaseService(calls, accounting)
         )
-        let slow = SlowRequestLog(settings, logger: loop.logger)
+        let slow = SlowRequestLog(settings, calls.auth, logger: loop.logger)
         let applies = ApplyTimings(slow)
+        applies.onLeaseEnded = { [weak accounting] in accounting?.leaseEnded($0) }
         loop.member.applyObserver = applies
         let measured = MeasuredRouter(
             LayeredRouter(over: GRPCServerConfiguration(settings, router: base), calls),
             timesCalls: settings.hasExtensiveMetrics,
-            requests: RequestTimings(slow)
+            requests: RequestTimings(slow),
+            accounting: accounting
         )
         let metrics = MetricsEndpoint(
             loop: loop,

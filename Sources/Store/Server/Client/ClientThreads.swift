@@ -29,7 +29,8 @@ final class ClientThreads: Sendable {
     /// Connects the loops to the member's services. Call it on the member's loop, before
     /// connections are accepted.
     func open(_ services: ClientServices, _ settings: Settings) {
-        let paths = GatewayRoute.methods + HealthService.paths + ["/etcdserverpb.KV/RangeStream"]
+        let others = ["/etcdserverpb.KV/RangeStream", ClientAccounting.path]
+        let paths = GatewayRoute.methods + HealthService.paths + others
         let configuration = GRPCServerConfiguration(settings, router: services.router)
         let slots = services.gatewaySlots
         let services = NIOLoopBound(services, eventLoop: inbox.eventLoop)

@@ -299,6 +299,12 @@ package enum FlagTable {
             "100ms",
             "etcd 3.5 name for --warning-apply-duration."
         ),
+        Flag(
+            "write-log-prefixes",
+            .text,
+            "",
+            "Log who writes keys with these comma-separated, percent-encoded prefixes; * for all."
+        ),
         Flag("metrics", .text, "basic", "Set to extensive to add histograms of gRPC latency."),
     ]
 

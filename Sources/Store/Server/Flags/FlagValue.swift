@@ -1,3 +1,5 @@
+import GRPC
+
 /// Readers of single flag values, in Go's spellings.
 enum FlagValue {
     /// Go's `strconv.ParseBool`.
@@ -16,6 +18,12 @@ enum FlagValue {
             while item.last == " " { item.removeLast() }
             return String(item)
         }
+    }
+
+    /// A comma-separated list of percent-encoded key prefixes, in which `*` stands for all keys.
+    static func prefixes(_ text: String) -> [[UInt8]] {
+        list(text).filter { !$0.isEmpty }
+            .map { $0 == "*" ? [] : Array(PercentEncoding.decode($0).utf8) }
     }
 
     /// Go's duration notation in nanoseconds: `0`, `300ms`, `1.5h`, `1h30m`; nil when malformed,

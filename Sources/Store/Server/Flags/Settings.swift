@@ -56,6 +56,7 @@ package struct Settings: Sendable {
     package var slowRequestNanoseconds: Int64
     /// A command or a read that takes longer is logged.
     package var slowApplyNanoseconds: Int64
+    package var writeLogPrefixes: [[UInt8]]
     /// The backend is defragmented at start if that frees so much; 0 is never.
     package var bootstrapDefragBytes: Int64
     var gates: FeatureGates
@@ -135,6 +136,7 @@ extension Settings {
         hasExtensiveMetrics = flags.value("metrics") == "extensive"
         slowRequestNanoseconds = try flags.threshold("warning-unary-request-duration")
         slowApplyNanoseconds = try flags.threshold("warning-apply-duration")
+        writeLogPrefixes = FlagValue.prefixes(flags.value("write-log-prefixes"))
         let megabytes = try flags.count(ofBothNames: "bootstrap-defrag-threshold-megabytes")
         bootstrapDefragBytes = Int64(megabytes) << 20
 

@@ -1,4 +1,5 @@
 package import Logging
+import Member
 
 /// Writes each event as one line, with one system call per destination, so that lines of several
 /// threads never mix. JSON lines have the keys of etcd's log (`level`, `ts`, `caller`, `msg`), then
@@ -25,8 +26,18 @@ package struct LineLogHandler: LogHandler {
         let all = metadata.merging(event.metadata ?? [:]) { _, own in own }
         let time = WallClock.text(milliseconds: WallClock.milliseconds())
         let (line, level) = (Self.line(event, all, time: time, asJSON: asJSON), event.level)
-        guard let queue = sink.queue else { return sink.write(line, level: level) }
-        queue.add(bytes: line.utf8.count) { [sink, asJSON] dropped in
+        write(bytes: line.utf8.count, level: level) { [line] }
+    }
+
+    /// Queues lines that are made on the log's thread.
+    func write(
+        lines count: Int = 1,
+        bytes: Int,
+        level: Logger.Level,
+        _ lines: @escaping @Sendable () -> [String]
+    ) {
+        guard let queue = sink.queue else { return sink.write(lines(), level: level) }
+        queue.add(lines: count, bytes: bytes) { [sink, asJSON] dropped in
             if dropped > 0 {
                 let notice = LogEvent(
                     level: .warning,
@@ -37,10 +48,23 @@ package struct LineLogHandler: LogHandler {
                     function: #function,
                     line: #line
                 )
+                let time = WallClock.text(milliseconds: WallClock.milliseconds())
                 let text = Self.line(notice, ["lines": "\(dropped)"], time: time, asJSON: asJSON)
-                sink.write(text, level: .warning)
+                sink.write([text], level: .warning)
             }
-            sink.write(line, level: level)
+            sink.write(lines(), level: level)
+        }
+    }
+
+    func write(_ writes: [LoggedWrite]) {
+        let now = WallClock.milliseconds()
+        // In parts, so that the queue can drop some of a lease's million keys.
+        for start in stride(from: 0, to: writes.count, by: 256) {
+            let part = Array(writes[start...].prefix(256))
+            write(lines: part.count, bytes: part.reduce(0) { $0 + $1.size }, level: .info) {
+                let time = WallClock.text(milliseconds: now)
+                return part.map { $0.line(at: time) }
+            }
         }
     }
 

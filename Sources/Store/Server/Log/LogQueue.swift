@@ -12,18 +12,18 @@ final class LogQueue: Sendable {
     private let queue = DispatchQueue(label: "log")
     private let state = Mutex((bytes: 0, unreported: 0))
 
-    /// - Parameter write: Gets the number of lines that were dropped just before this one.
-    func add(bytes: Int, _ write: @escaping @Sendable (_ dropped: Int) -> Void) {
+    /// - Parameter write: Gets the number of lines that were dropped just before these.
+    func add(lines: Int, bytes: Int, _ write: @escaping @Sendable (_ dropped: Int) -> Void) {
         let dropped = state.withLock { state -> Int? in
             guard state.bytes < Self.maxBytes else {
-                state.unreported += 1
+                state.unreported += lines
                 return nil
             }
             state.bytes += bytes
             return exchange(&state.unreported, with: 0)
         }
         guard let dropped else {
-            Self.droppedInProcess.add(1, ordering: .relaxed)
+            Self.droppedInProcess.add(lines, ordering: .relaxed)
             return
         }
         queue.async { [self] in

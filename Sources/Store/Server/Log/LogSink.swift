@@ -45,10 +45,13 @@ package struct LogSink: Sendable {
     /// Whether a person who starts the member in a terminal sees none of the log.
     var writesOnlyFiles: Bool { streams.isEmpty && journal == nil }
 
-    func write(_ line: String, level: Logger.Level) {
-        for stream in streams { stream.write(line) }
-        for file in files { file.append(line) }
-        if let journal, UnixDatagram.send(Self.journalEntry(line, level), to: journal) != 0 {
+    func write(_ lines: [String], level: Logger.Level) {
+        let text = lines.joined()
+        for stream in streams { stream.write(text) }
+        for file in files { file.append(text) }
+        guard let journal else { return }
+        for line in lines where UnixDatagram.send(Self.journalEntry(line, level), to: journal) != 0
+        {
             StandardStream.error.write(line)
         }
     }

@@ -8,11 +8,13 @@ import NIOCore
 /// for a fast one.
 final class SlowRequestLog {
     private let logger: Logger
+    private let auth: Authenticator
     private let callSeconds: Double
     private let applySeconds: Double
     private(set) var slowApplies = 0
 
-    init(_ settings: Settings, logger: Logger) {
+    init(_ settings: Settings, _ auth: Authenticator, logger: Logger) {
+        self.auth = auth
         self.logger = logger
         callSeconds = Double(settings.slowRequestNanoseconds) / 1e9
         applySeconds = Double(settings.slowApplyNanoseconds) / 1e9
@@ -27,6 +29,7 @@ final class SlowRequestLog {
             var fields: Logger.Metadata = [
                 "prefix": call.path.hasSuffix("Txn") ? "read-only txn " : "read-only range ",
                 "request": "\(content)", "response": "size:\(outcome.responseSize)",
+                "remote": "\(call.remoteText)", "user": "\(auth.name(of: call))",
             ]
             if outcome.code != .ok { fields["error"] = "\(outcome.code.name)" }
             logSlowApply(outcome.seconds, fields)
@@ -38,7 +41,8 @@ final class SlowRequestLog {
             metadata: [
                 "start time": "\(WallClock.text(milliseconds: start))",
                 "time spent": Self.text(outcome.seconds),
-                "remote": "\(Self.text(call.remoteAddress))",
+                "remote": "\(call.remoteText)",
+                "user": "\(auth.name(of: call))",
                 "response type": "\(call.path)",
                 "request size": "\(call.request.readableBytes)",
                 "response size": "\(outcome.responseSize)",
@@ -72,10 +76,5 @@ final class SlowRequestLog {
     private static func text(_ seconds: Double) -> Logger.MetadataValue {
         let micro = Int64((seconds * 1e6).rounded())
         return micro % 1_000 == 0 ? "\(micro / 1_000)ms" : "\(Double(micro) / 1_000)ms"
-    }
-
-    private static func text(_ address: SocketAddress?) -> String {
-        guard let host = address?.ipAddress, let port = address?.port else { return "" }
-        return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 }

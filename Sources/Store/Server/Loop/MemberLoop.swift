@@ -29,6 +29,7 @@ final class MemberLoop {
     var onChanges: (([[Change]]) -> Void)?
     /// Told of `Turn.earlyChanges`, after those.
     var onEarlyChanges: (([Change]) -> Void)?
+    var onLoggedWrites: (([LoggedWrite]) -> Void)?
     /// Called at each tick while the member is behind because of its disk.
     var onBehind: (() -> Void)?
     /// Told when the member was opened anew: its keyspace is another one.
@@ -39,6 +40,7 @@ final class MemberLoop {
     private var ticker: Scheduled<Void>?
     private var nextTick = NIODeadline.now()
     private var hasPostponedTick = false
+    private var nextExtraHeartbeat = NIODeadline.now()
     private var memory = MemoryRelease()
     /// Left out since the last tick.
     private var missedTicks = 0
@@ -284,6 +286,14 @@ final class MemberLoop {
         member.noticeLateness(ticks: missedTicks + ticks)
     }
 
+    /// Call during long work between turns. The followers would take the silence for a failure.
+    func keepLeading() {
+        let now = NIODeadline.now()
+        guard now > nextTick, now > nextExtraHeartbeat, !isIdle else { return }
+        nextExtraHeartbeat = now + heartbeat
+        transport.send(member.extraHeartbeats)
+    }
+
     private func backendSoon() {
         guard backendTimer == nil, !isIdle, member.keyspace.pendingOperations > 0 else { return }
         backendTimer = eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(100)) {
@@ -307,6 +317,7 @@ final class MemberLoop {
         if let (number, batch) = turn.log { write(batch, number: number) }
         if !turn.changes.isEmpty { onChanges?(turn.changes) }
         if !turn.earlyChanges.isEmpty { onEarlyChanges?(turn.earlyChanges) }
+        if !turn.loggedWrites.isEmpty { onLoggedWrites?(turn.loggedWrites) }
         if turn.membershipChanged {
             transport.update(member.membership)
             // An only voter may campaign now and need not wait for a tick.

@@ -45,6 +45,7 @@ final class ApplyTimings: ApplyObserver {
     }
     private var leaseTTLs = Histogram(doublingFrom: 1, count: 24)
     private var start = NIODeadline.now()
+    var onLeaseEnded: ((LeaseID) -> Void)?
 
     init(_ slow: SlowRequestLog) {
         self.slow = slow
@@ -64,6 +65,7 @@ final class ApplyTimings: ApplyObserver {
         // etcd does not count a revision that is already compacted as a failure.
         durations[position].observe(seconds, isSuccess: failure == nil || failure == .compacted)
         if case .success(.leaseGrant(let lease)) = result { leaseTTLs.observe(Double(lease.ttl)) }
+        if case .success(.leaseRevoke) = result { onLeaseEnded?(LeaseID(request.leaseRevoke.id)) }
         slow.noteCommand(request, named: Self.operations[position].name, seconds, failure)
     }
 

@@ -18,6 +18,7 @@ final class DiskTimings: Sendable {
     }
 
     let walSyncs = Durations(doublingFrom: 0.001, count: 14)
+    let walWrites = Durations(doublingFrom: 0.001, count: 14)
     let commits = Durations(doublingFrom: 0.001, count: 14)
     let defragmentations = Durations(doublingFrom: 0.1, count: 13)
     let snapshots = Durations(doublingFrom: 0.01, count: 17)
@@ -30,6 +31,11 @@ final class DiskTimings: Sendable {
             "etcd_disk_wal_fsync_duration_seconds",
             walSyncs.histogram,
             "Time to write and sync a WAL batch."
+        )
+        out.histogram(
+            "etcd_disk_wal_write_duration_seconds",
+            walWrites.histogram,
+            "Time to write a WAL batch, without its sync."
         )
         out.histogram(
             "etcd_disk_backend_commit_duration_seconds",

@@ -12,6 +12,7 @@ final class MeasuredRouter: GRPCRouter {
     private let base: any GRPCRouter
     private let timesCalls: Bool
     private let requests: RequestTimings
+    private let accounting: ClientAccounting
     private let clients = ClientVersions()
     /// By path. Only methods that exist get an entry, so clients cannot create series at will.
     private var entries: [String: Entry] = [:]
@@ -27,7 +28,13 @@ final class MeasuredRouter: GRPCRouter {
     ]
     private static let durationBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-    init(_ base: any GRPCRouter, timesCalls: Bool, requests: RequestTimings) {
+    init(
+        _ base: any GRPCRouter,
+        timesCalls: Bool,
+        requests: RequestTimings,
+        accounting: ClientAccounting
+    ) {
+        self.accounting = accounting
         self.base = base
         self.requests = requests
         self.timesCalls = timesCalls
@@ -35,7 +42,8 @@ final class MeasuredRouter: GRPCRouter {
     }
 
     func method(_ path: String) -> GRPCMethod? {
-        guard let method = base.method(path) else { return nil }
+        let found = path == ClientAccounting.path ? accounting.method : base.method(path)
+        guard let method = found else { return nil }
         let entry = entries[path] ?? register(path, method)
         return entry.metrics.measuring(method)
     }
@@ -57,11 +65,20 @@ final class MeasuredRouter: GRPCRouter {
         let metrics = MethodMetrics(
             durations: durations,
             onStart: { [clients] in clients.count($0.metadata, isUnary: isUnary) },
-            onEnd: isUnary ? requests.observer(of: path) : nil
+            onEnd: isUnary ? unaryObserver(of: path) : accounting.streamEnded
         )
+        if !isUnary { accounting.countMessages(of: path, in: metrics) }
         let entry = Entry(labels: labels, metrics: metrics)
         entries[path] = entry
         return entry
+    }
+
+    private func unaryObserver(of path: String) -> RequestTimings.Observer {
+        let (time, count) = (requests.observer(of: path), accounting.unaryObserver(of: path))
+        return { call, outcome in
+            time(call, outcome)
+            count(call, outcome)
+        }
     }
 
     func export(to out: inout Exposition) {
@@ -90,6 +107,7 @@ final class MeasuredRouter: GRPCRouter {
         )
         clients.export(to: &out)
         requests.export(to: &out)
+        accounting.export(to: &out)
         guard timesCalls else { return }
         out.begin("grpc_server_handling_seconds", .histogram, "Duration of calls.")
         for method in methods {

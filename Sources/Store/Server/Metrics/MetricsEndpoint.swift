@@ -83,6 +83,7 @@ final class MetricsEndpoint {
         out.flag("etcd_server_is_leader", member.isLeader, "Whether the member is the leader.")
         out.flag("etcd_server_is_learner", member.isLearner, "Whether the member is a learner.")
         out.counter("etcd_server_leader_changes_seen_total", counters.leaderChanges, "New leaders.")
+        out.counter("etcd_server_learner_promote_successes", counters.promotions, "Promotions.")
         out.gauge(
             "etcd_server_proposals_committed_total",
             member.committedIndex.rawValue,

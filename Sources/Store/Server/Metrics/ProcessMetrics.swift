@@ -23,7 +23,11 @@ struct ProcessMetrics {
                 out.gauge(name, descriptors.count - 1, "Open file descriptors.")
             }
         }
-        if let limit = Self.descriptorLimit() {
+        exportNetwork(to: &out)
+        if let limit = Self.limit("Max address space") {
+            out.gauge("process_virtual_memory_max_bytes", limit, "Limit of the address space.")
+        }
+        if let limit = Self.limit("Max open files") {
             for name in ["process_max_fds", "os_fd_limit"] {
                 out.gauge(name, limit, "Limit of open file descriptors.")
             }
@@ -51,11 +55,23 @@ struct ProcessMetrics {
         out.gauge("process_virtual_memory_bytes", virtualBytes, "Address space, with LMDB's map.")
     }
 
-    private static func descriptorLimit() -> Int? {
-        let title = "Max open files"
+    /// As in Go's client, these count the whole network namespace.
+    private func exportNetwork(to out: inout Exposition) {
+        let rows = (Self.read("net/netstat")?.split(separator: "\n") ?? [])
+            .filter { $0.hasPrefix("IpExt:") }.map { $0.split(separator: " ") }
+        guard rows.count == 2 else { return }
+        for (name, value) in zip(rows[0], rows[1]) where name == "InOctets" || name == "OutOctets" {
+            guard let bytes = UInt64(value) else { continue }
+            let direction = name == "InOctets" ? "receive" : "transmit"
+            out.counter("process_network_\(direction)_bytes_total", bytes, "Bytes of IP packets.")
+        }
+    }
+
+    private static func limit(_ title: String) -> UInt64? {
         let lines = read("limits")?.split(separator: "\n") ?? []
         guard let line = lines.first(where: { $0.hasPrefix(title) }) else { return nil }
-        return line.dropFirst(title.count).split(separator: " ").first.flatMap { Int($0) }
+        let soft = line.dropFirst(title.count).split(separator: " ").first
+        return soft == "unlimited" ? .max : soft.flatMap { UInt64($0) }
     }
 
     private static func read(_ name: String) -> String? {

@@ -10,11 +10,13 @@ import SwiftProtobuf
 final class LeaseService {
     private let calls: ServiceCalls
     private let asker: LeaseAsker
+    private let accounting: ClientAccounting
 
     /// So much of answers may wait for a client before no more of its requests are taken.
     private static let maxUnsentBytes = 64 << 10
 
-    init(_ calls: ServiceCalls) {
+    init(_ calls: ServiceCalls, _ accounting: ClientAccounting) {
+        self.accounting = accounting
         self.calls = calls
         asker = LeaseAsker(loop: calls.loop)
     }
@@ -41,6 +43,7 @@ final class LeaseService {
         command.leaseGrant = request
         calls.propose(command, for: call, reply) { response in
             guard case .leaseGrant(var grant) = response else { return nil }
+            self.accounting.leaseGranted(LeaseID(grant.id), to: call)
             grant.header = self.calls.header(revision: grant.header.revision)
             return grant
         }

@@ -87,7 +87,9 @@ final class RangeReading {
                 return respond(outcome)
             }
             guard calls.largeResponses.hasRoom else { return beginWithRoom() }
-            threads.acquire { self.calls.loop.perform { self.handOver(encoder) } }
+            threads.acquire(for: calls.auth.party(of: call), records: records.expectedRecords) {
+                self.calls.loop.perform { self.handOver(encoder) }
+            }
         } catch {
             // A compaction has passed the transaction's revision. If it has also passed one that
             // the client asked for, the next start fails.

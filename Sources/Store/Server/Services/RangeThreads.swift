@@ -1,3 +1,4 @@
+import Member
 import NIOCore
 import NIOPosix
 
@@ -16,15 +17,22 @@ final class RangeThreads {
         return pool
     }()
 
-    /// Two for each thread, so that none waits for the member's loop. The limits on connections
-    /// bound the queue.
-    private let slots = ViewSlots(count: 2 * count, longestLine: .max)
+    /// Two for each thread, so that none waits for the member's loop.
+    private var freeSlots = 2 * count
+    /// The limits on connections bound it.
+    private var queue = FairQueue<Authenticator.Party, () -> Void>()
 
     /// Whether a job would start at once.
-    var isIdle: Bool { slots.hasFreeSlot }
+    var isIdle: Bool { freeSlots > 0 }
 
-    /// Runs `job`, now or later; it must `release` in the end.
-    func acquire(_ job: @escaping () -> Void) { _ = slots.take(job) }
+    /// Runs `job`, now or when it is the party's turn; it must `release` in the end.
+    func acquire(for party: Authenticator.Party, records: Int, _ job: @escaping () -> Void) {
+        guard isIdle else { return queue.append(job, of: party, cost: records) }
+        freeSlots -= 1
+        job()
+    }
 
-    func release() { slots.release() }
+    func release() {
+        if let next = queue.popFirst() { next() } else { freeSlots += 1 }
+    }
 }

@@ -13,7 +13,7 @@ extension ServiceCalls {
     func streaming(needsData: Bool = true, _ body: @escaping (ServerStream) -> Void) -> GRPCMethod {
         .streaming { stream in
             if self.member.isLearner {
-                return stream.finish(self.announcedStatus(.notSupportedForLearner))
+                return stream.finish(Self.learnerStatus(for: stream))
             }
             let needsLeader = stream.metadata["hasleader"] == "true"
             if needsLeader, self.member.leader == .none {

@@ -54,7 +54,7 @@ final class ServiceCalls {
                 return call.fail(GRPCStatus(.internalError, text))
             }
             if self.member.isLearner && !isServed(request) {
-                return call.fail(self.announcedStatus(.notSupportedForLearner))
+                return call.fail(Self.learnerStatus(for: call))
             }
             if !self.member.hasLeader && call.metadata["hasleader"] == "true" {
                 return call.fail(Self.status(.noLeader))
@@ -99,7 +99,7 @@ final class ServiceCalls {
         } catch {
             return reply(.failure(error))
         }
-        member.propose(consume command) { result in
+        member.propose(consume command, author: author(of: call)) { result in
             switch result {
             case .success(let applied):
                 guard let response = answer(applied) else {
@@ -109,6 +109,10 @@ final class ServiceCalls {
             case .failure(let error): reply(.failure(error))
             }
         }
+    }
+
+    private func author(of call: ServerCall) -> WriteAuthor {
+        .client(user: auth.name(of: call), address: call.remoteText)
     }
 
     private func finish(
@@ -129,6 +133,18 @@ final class ServiceCalls {
     /// The only error after which etcd's Go client repeats any request, even a write, at another
     /// endpoint. So it must be sent only for a request that has had no effect.
     static let tryElsewhere = GRPCStatus(.unavailable, "there is no connection available")
+
+    /// A learner's refusal, in the form after which this client tries another endpoint. Go clients
+    /// state their version. From 3.6 on they know the refusal by FailedPrecondition, which would
+    /// end a watch. Early 3.5 releases repeat only reads after it.
+    static func learnerStatus(for call: ServerCall) -> GRPCStatus {
+        let unavailable = status(EtcdError.notSupportedForLearner.before36)
+        guard call is UnaryCall, let version = call.metadata["client-api-version"] else {
+            return unavailable
+        }
+        if version == "3.5", call.path == "/etcdserverpb.KV/Range" { return unavailable }
+        return version == "3.4" || version == "3.5" ? tryElsewhere : status(.notSupportedForLearner)
+    }
 
     /// A client that came through a load balancer needs a new connection to reach another member.
     static func sendAway(_ call: ServerCall, with status: GRPCStatus = tryElsewhere) {
@@ -162,5 +178,13 @@ final class ServiceCalls {
         var header = bareHeader
         header.revision = revision == 0 ? member.keyspace.revision : revision
         return header
+    }
+}
+
+extension ServerCall {
+    /// The client's address and port; empty for a Unix socket.
+    var remoteText: String {
+        guard let host = remoteAddress?.ipAddress, let port = remoteAddress?.port else { return "" }
+        return host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 }

@@ -1,3 +1,4 @@
+import Dispatch
 import EtcdProto
 import GRPC
 import Keyspace
@@ -25,8 +26,10 @@ final class WatchService {
         messages = WatchMessages(
             clusterID: calls.member.clusterID,
             memberID: calls.member.memberID,
-            mostBytes: maxRequestBytes
+            mostBytes: maxRequestBytes,
+            meter: hub.meter
         )
+        hub.meter.onInterval = { [weak loop = calls.loop] in loop?.keepLeading() }
         calls.loop.onChanges = { [weak self] in self?.publish($0) }
         calls.loop.onEarlyChanges = { [weak self] in self?.prepare($0) }
         calls.loop.onBehind = { [weak self] in self?.sendAway() }
@@ -38,6 +41,12 @@ final class WatchService {
     }
 
     var statistics: WatchStatistics { hub.statistics }
+
+    /// The streams that have watches, and how many.
+    var counts: [(stream: ServerStream, count: Int)] {
+        sessions.values.map { (stream: $0.stream, count: hub.watchCount(on: $0.id)) }
+            .filter { $0.count > 0 }
+    }
 
     /// Ends all streams, so that clients look for another member.
     func stop() {
@@ -79,12 +88,21 @@ final class WatchService {
     private func send() {
         let term = calls.member.term.rawValue
         for reply in hub.takeReplies() {
+            if case .events(let events) = reply.content { Self.freeElsewhereIfLarge(events) }
             guard let session = sessions[reply.stream] else { continue }
             messages.encode(reply, term: term) { session.stream.send($0) }
         }
         guard hub.isBehind, !isCatchUpDue else { return }
         isCatchUpDue = true
         calls.loop.perform { self.catchUp() }
+    }
+
+    /// Freeing a million events takes about half a second. It falls to whoever holds them last.
+    private static func freeElsewhereIfLarge(_ events: WatchEvents) {
+        guard events.list.count > 50_000 else { return }
+        DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(10)) {
+            withExtendedLifetime(events) {}
+        }
     }
 
     // MARK: Clients

@@ -73,6 +73,9 @@ final class Assembly {
             logger.info("ready to serve client requests")
             initDaemon?.notifyReady(logger)
         }
+        // Another handler knows no destination for lines that are not its own.
+        let lines = logger.handler as? LineLogHandler ?? LineLogHandler(level: .info, asJSON: true)
+        loop.onLoggedWrites = { lines.write($0) }
         readyTime = .nanoseconds(settings.readyNanoseconds)
         let auth = Authenticator(loop: loop, settings: settings)
         peerPort = PeerPort(PeerEndpoints(loop: loop, announced: settings.announced, auth: auth))

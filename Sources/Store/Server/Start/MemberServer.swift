@@ -18,6 +18,7 @@ package final class MemberServer: Sendable {
     private let eventLoop: any EventLoop
     private let assembly: NIOLoopBound<Assembly>
     private let ports: MemberPorts
+    private let watchdog: LoopWatchdog
     private let directory: DataDirectory
     private let logger: Logger
 
@@ -184,6 +185,11 @@ package final class MemberServer: Sendable {
         self.ports = ports
         peerAddresses = ports.peerAddresses
         clientAddresses = ports.clientAddresses
+        watchdog = LoopWatchdog(
+            assembly.loop,
+            clientAddresses: ports.clientAddresses,
+            electionMilliseconds: plan.settings.electionMilliseconds
+        )
         directory = plan.directory
         logger = plan.logger
     }
@@ -222,6 +228,7 @@ package final class MemberServer: Sendable {
     }
 
     private func halt() async {
+        watchdog.stop()
         let assembly = assembly
         let halted = eventLoop.submit {
             assembly.value.loop.halt()

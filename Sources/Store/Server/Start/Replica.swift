@@ -50,7 +50,10 @@ struct Replica {
                 wal: unsafe wal,
                 name: settings.name,
                 onSync: Self.syncReporter(plan.diskTimings, plan.logger),
-                onWrite: { plan.diskTimings.walBytes.add($0, ordering: .relaxed) }
+                onWrite: { bytes, seconds in
+                    plan.diskTimings.walBytes.add(bytes, ordering: .relaxed)
+                    plan.diskTimings.walWrites.observe(seconds)
+                }
             )
             backend = BackendThread(rows, timings: plan.diskTimings)
         } catch {
@@ -164,6 +167,7 @@ struct Replica {
         configuration.leaseCheckpointPersist = settings.leaseCheckpointPersist
         configuration.limits.prioritizesRevocations = settings.gates.isOn("PriorityRequest")
         configuration.simpleTokenSeconds = settings.auth.simpleTokenSeconds
+        configuration.writeLogPrefixes = settings.writeLogPrefixes
         return configuration
     }
 }

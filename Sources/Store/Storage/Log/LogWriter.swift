@@ -39,17 +39,17 @@ package final class LogWriter: Sendable {
     private let spare: SpareSegment
     private let threads: Threads
     private let onSync: @Sendable (Double) -> Void
-    private let onWrite: @Sendable (Int64) -> Void
+    private let onWrite: @Sendable (Int64, Double) -> Void
 
     /// Starts the threads. The log must not be used by anybody else from now on.
     ///
     /// `onSync` gets the seconds that each sync took, on the thread that waited for it, and
-    /// `onWrite` the bytes of each write.
+    /// `onWrite` the bytes and seconds of each write, without its sync.
     package init(
         wal: sending WAL,
         name: String,
         onSync: @escaping @Sendable (Double) -> Void = { _ in },
-        onWrite: @escaping @Sendable (Int64) -> Void = { _ in }
+        onWrite: @escaping @Sendable (Int64, Double) -> Void = { _, _ in }
     ) {
         self.onWrite = onWrite
         self.onSync = onSync
@@ -147,6 +147,7 @@ package final class LogWriter: Sendable {
     /// One write and one sync for all.
     private func write(_ batches: [LogBatch]) -> Result<Void, WALError> {
         var seconds: Double?
+        var writeSeconds = 0.0
         let before = wal.writtenBytes
         let result = Result { () throws(WALError) in
             for batch in batches {
@@ -155,14 +156,16 @@ package final class LogWriter: Sendable {
                 }
                 try wal.append(batch.entries, hardState: batch.hardState)
             }
+            let start = monotonicSeconds()
+            try wal.write()
+            writeSeconds = monotonicSeconds() - start
             guard batches.contains(where: { $0.mustSync || $0.marker != nil }) else {
                 return try wal.flush()
             }
-            let start = monotonicSeconds()
             try wal.sync()
             seconds = monotonicSeconds() - start
         }
-        onWrite(wal.writtenBytes - before)
+        onWrite(wal.writtenBytes - before, writeSeconds)
         if let seconds { onSync(seconds) }
         return result
     }

@@ -78,7 +78,7 @@ extension WAL {
         }
     }
 
-    private func write() throws(WALError) {
+    func write() throws(WALError) {
         let count = Int64(encoder.buffer.count)
         if count > 0 {
             try poisoning { () throws(DiskError) in

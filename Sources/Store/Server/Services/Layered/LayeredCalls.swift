@@ -64,7 +64,7 @@ final class LayeredCalls {
     ) -> Request? {
         let member = calls.member
         if member.isLearner {
-            call.abort(calls.announcedStatus(.notSupportedForLearner))
+            call.abort(ServiceCalls.learnerStatus(for: call))
         } else if call.metadata["hasleader"] == "true", member.leader == .none {
             call.abort(ServiceCalls.status(.noLeader))
         } else {

@@ -11,11 +11,18 @@ import ProtobufWire
 package struct WatchMessages {
     /// Messages with fragments are split so that they stay below it.
     private let mostBytes: Int
+    private let meter: EventMeter
     private var header = ResponseHeader()
     /// The events that were encoded last, other than as fragments.
     private var last: (number: UInt64, encoded: ByteBuffer)?
 
-    package init(clusterID: ClusterID, memberID: MemberID, mostBytes: Int) {
+    package init(
+        clusterID: ClusterID,
+        memberID: MemberID,
+        mostBytes: Int,
+        meter: EventMeter = EventMeter()
+    ) {
+        self.meter = meter
         header.clusterID = clusterID.rawValue
         header.memberID = memberID.rawValue
         self.mostBytes = mostBytes
@@ -73,7 +80,7 @@ package struct WatchMessages {
         }
         let size = Self.encodedSize(of: events.list)
         var message = begin(watch: watch, reserving: size)
-        for event in events.list { Self.write(event, to: &message) }
+        for event in events.list { write(event, to: &message) }
         var encoded = message
         encoded.moveReaderIndex(to: encoded.writerIndex - size)
         last = (events.number, encoded)
@@ -101,7 +108,7 @@ package struct WatchMessages {
             }
             var message = begin(watch: watch, reserving: size)
             if end < events.count { message.writeField(7, varint: 1) }
-            for event in events[first..<end] { Self.write(event, to: &message) }
+            for event in events[first..<end] { write(event, to: &message) }
             body(message)
             first = end
         }
@@ -111,7 +118,8 @@ package struct WatchMessages {
         events.reduce(0) { $0 + fieldSize(length: $1.wireSize) }
     }
 
-    private static func write(_ event: WatchEvent, to message: inout ByteBuffer) {
+    private func write(_ event: WatchEvent, to message: inout ByteBuffer) {
+        meter.count()
         message.writeField(11, length: event.wireSize)
         if event.isDeletion { message.writeField(1, varint: 1) }
         message.writeField(2, length: event.keyValue.count)

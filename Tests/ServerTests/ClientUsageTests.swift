@@ -1,0 +1,129 @@
+import EtcdProto
+import GRPC
+import NIOCore
+import Server
+import SwiftProtobuf
+import TestKit
+import Testing
+
+@Suite struct ClientLedgerTests {
+    private let ledger = ClientLedger()
+
+    private func add(_ requests: Int, by user: String) {
+        var counts = ClientCounts()
+        counts.requests = requests
+        ledger.account(of: ClientName(user: user, address: "10.0.0.1")).add(counts)
+    }
+
+    @Test func `a crowd takes bounded room, and does not hide a busy newcomer`() {
+        for number in 0..<20_000 {
+            add(1, by: "user-\(number)")
+            if number >= 10_000, number.isMultiple(of: 100) { add(5, by: "busy") }
+        }
+        let usage = ledger.usage(watches: [:], leases: [:])
+        #expect(usage.count <= ClientLedger.maxClients)
+        #expect(usage.first { $0.user == "busy" }?.requests == 500)
+        #expect(usage.reduce(0) { $0 + $1.requests } == 20_500)
+        #expect(ledger.countsByUser.count == ClientLedger.maxUsers + 1)
+        #expect(ledger.countsByUser.values.reduce(0) { $0 + $1.requests } == 20_500)
+    }
+
+    @Test func `top forgets a client after two periods, and the metrics do not`() {
+        add(3, by: "shop")
+        ledger.beginPeriod()
+        add(4, by: "shop")
+        #expect(ledger.usage(watches: [:], leases: [:]).map(\.requests) == [7])
+        for _ in 0..<2 { ledger.beginPeriod() }
+        #expect(ledger.usage(watches: [:], leases: [:]).isEmpty)
+        #expect(ledger.countsByUser["shop"]?.requests == 7)
+    }
+
+    @Test func `a key stays text, whatever its bytes`() {
+        #expect(KeyText.escaped(Array("/café/a b".utf8)) == "/café/a b")
+        let bytes: [UInt8] = [0, 10, 0x5C, 0xFF, 0xC3, 0x41, 0xE2, 0x80, 0xAE, 0xF0]
+        #expect(KeyText.escaped(bytes) == #"\x00\x0a\\\xff\xc3A\xe2\x80\xae\xf0"#)
+    }
+}
+
+extension RunningMembers {
+    @Suite(
+        .timeLimit(.minutes(1)),
+        .enabled(if: Programs.member != nil, "etcd-member is not beside the tests")
+    )
+    struct ClientUsageTests {
+        private func top(_ client: AuthClient) async throws -> [ClientUsage] {
+            let bytes = try await client.connection.unary(
+                "/etcdmember.Clients/Top",
+                [],
+                metadata: client.metadata,
+                timeout: .seconds(10)
+            )
+            return try TopResponse(serializedBytes: bytes).clients
+        }
+
+        @Test(arguments: [0, 2])
+        func `root and the metrics see what each user does`(threads: Int) async throws {
+            try await AuthCluster.with { cluster in
+                try cluster.start(0, ["--client-threads=\(threads)"])
+                let anonymous = try await cluster.connect()
+                try await anonymous.enableAuth()
+                let user = try await anonymous.logIn("u")
+                _ = try? await anonymous.logIn("u", password: "outdated")
+                for key in ["b/hot/1", "b/hot/2/x", "b/hot/3", "a"] { _ = try await user.put(key) }
+                for id in 1...2 {
+                    let lease = "TTL:60 ID:\(id)"
+                    _ = try await user.outcome("Lease/LeaseGrant", LeaseGrantRequest.self, lease)
+                }
+                _ = try await user.outcome("Lease/LeaseRevoke", LeaseRevokeRequest.self, "ID:1")
+                await #expect(throws: GRPCStatus.self) { try await top(user) }
+                await #expect(throws: GRPCStatus.self) { try await top(anonymous) }
+
+                let (port, root) = (cluster.clientPort(0), try await anonymous.logIn("root"))
+                try await WatchClient.with(port: port, metadata: user.metadata) { watcher in
+                    for _ in 0..<3 {
+                        try await watcher.create("b/hot/1")
+                        _ = try await watcher.next()
+                    }
+                    let row = try #require(try await top(root).first { $0.user == "u" })
+                    #expect(row.address == "127.0.0.1" && row.hottestPrefix == "b/hot/")
+                    #expect((row.requests, row.errors, row.logins) == (12, 2, 2))
+                    #expect((row.watches, row.leases) == (3, 1))
+                    #expect(row.receivedBytes > 0 && row.sentBytes > 0 && row.seconds > 0)
+                    let scrape = try await Scrape(port: port)
+                    #expect(scrape.sum("etcd_server_user_requests_total", ["user": "u"]) == 12)
+                    #expect(scrape.sum("etcd_server_user_watches", ["user": "u"]) == 3)
+                }
+            }
+        }
+
+        @Test func `the logs name the user, and never a value`() async throws {
+            try await AuthCluster.with { cluster in
+                let flags = [
+                    "--write-log-prefixes=b%2C,w", "--log-format=console", "--log-level=warn",
+                    "--warning-apply-duration=1ns",
+                ]
+                let member = try cluster.start(0, flags)
+                try await cluster.connect().enableAuth()
+                let user = try await cluster.connect().logIn("u")
+                _ = try await user.put("b-unlogged")
+                _ = try await user.put(#"b,\377\n"#, #"value:"secret""#)
+                _ = try await user.get("c")
+                let range = #"key:"b" range_end:"c""#
+                _ = try await user.outcome("KV/DeleteRange", DeleteRangeRequest.self, range)
+                try await eventually("the deletion is logged") {
+                    member.errors.contains(#""deleted":"#)
+                }
+                let lines = member.errors.split(separator: "\n")
+                #expect(lines.contains { $0.contains("read-only range") && $0.hasSuffix("user=u") })
+                let writes = lines.filter { $0.hasPrefix("{") }
+                try #require(writes.count == 2, "\(lines)")
+                #expect(writes[0].contains(#""msg":"write","user":"u","address":"127.0.0.1:"#))
+                let key = #""b,\\xff\\x0a""#
+                #expect(writes[0].hasSuffix(#""operation":"put","key":\#(key),"revision":3}"#))
+                let end = #""key":"b","rangeEnd":"c","deleted":1,"keys":[\#(key)],"revision":4}"#
+                #expect(writes[1].hasSuffix(end))
+                #expect(!member.errors.contains("secret"))
+            }
+        }
+    }
+}
