@@ -357,6 +357,19 @@ spec:
                         description: Number of revisions kept in mode Revision.
                         default: 10000
                     default: {}
+                  writeLog:
+                    type: object
+                    description: A log of who changes which keys.
+                    properties:
+                      prefixes:
+                        type: array
+                        maxItems: 64
+                        items:
+                          type: string
+                          maxLength: 4096
+                        x-kubernetes-list-type: set
+                        description: Key prefixes for which members log who puts or deletes a key, as JSON lines without values. The empty prefix covers all keys. Needs the embedded engine.
+                    default: {}
                   extraArgs:
                     type: object
                     maxProperties: 64
@@ -367,7 +380,7 @@ spec:
                     x-kubernetes-validations:
                     - rule: self.all(name, size(name) <= 63 && name.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$'))
                       message: every key must be a flag name without leading dashes, such as max-txn-ops
-                    - rule: self.all(name, !name.startsWith('discovery-') && !(name in ['advertise-client-urls', 'auto-compaction-mode', 'auto-compaction-retention', 'auto-tls', 'cert-file', 'client-cert-auth', 'client-crl-file', 'compatibility', 'config-file', 'data-dir', 'discovery', 'discovery-srv', 'election-timeout', 'force-new-cluster', 'heartbeat-interval', 'initial-advertise-peer-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'key-file', 'listen-client-http-urls', 'listen-client-urls', 'listen-peer-urls', 'log-outputs', 'max-request-bytes', 'name', 'peer-auto-tls', 'peer-cert-file', 'peer-client-cert-auth', 'peer-crl-file', 'peer-key-file', 'peer-trusted-ca-file', 'quota-backend-bytes', 'snapshot-count', 'strict-reconfig-check', 'trusted-ca-file', 'wal-dir']))
+                    - rule: self.all(name, !name.startsWith('discovery-') && !(name in ['advertise-client-urls', 'auto-compaction-mode', 'auto-compaction-retention', 'auto-tls', 'cert-file', 'client-cert-auth', 'client-crl-file', 'compatibility', 'config-file', 'data-dir', 'discovery', 'discovery-srv', 'election-timeout', 'force-new-cluster', 'heartbeat-interval', 'initial-advertise-peer-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'key-file', 'listen-client-http-urls', 'listen-client-urls', 'listen-peer-urls', 'log-outputs', 'max-request-bytes', 'name', 'peer-auto-tls', 'peer-cert-file', 'peer-client-cert-auth', 'peer-crl-file', 'peer-key-file', 'peer-trusted-ca-file', 'quota-backend-bytes', 'snapshot-count', 'strict-reconfig-check', 'trusted-ca-file', 'wal-dir', 'write-log-prefixes']))
                       message: must not contain flags that the operator manages or does not support
                 default:
                   heartbeatInterval: 100ms
@@ -2604,6 +2617,8 @@ spec:
             default:
               replicas: 3
             x-kubernetes-validations:
+            - rule: '!has(self.engine) || self.engine.type == ''embedded'' || !has(self.settings) || !has(self.settings.writeLog) || !has(self.settings.writeLog.prefixes) || size(self.settings.writeLog.prefixes) == 0'
+              message: settings.writeLog needs the embedded engine
             - rule: '!has(self.adopt) || !has(self.adopt.endpoint) || !self.adopt.endpoint.matches(''(?i)https://'') || (has(self.tls) && has(self.tls.mode) && self.tls.mode == ''Provided'')'
               message: an https adopt.endpoint requires tls.mode Provided
             - rule: '!has(self.standby) || (has(self.standby.store) && (has(self.standby.store.file) || has(self.standby.store.s3) || has(self.standby.store.pvc) || has(self.standby.store.azure) || has(self.standby.store.gcs))) || (has(self.backup) && (has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc) || has(self.backup.store.azure) || has(self.backup.store.gcs))))'

@@ -107,7 +107,9 @@ import Testing
         try append(slow + slow)
         // What was there at the first look is old.
         #expect(count() == 0)
-        try append(slow + "fine\n" + slow + slow.prefix(30))
+        try append(
+            slow + #"{"msg":"write","key":"slow fdatasync"}"# + "\n" + slow + slow.prefix(30)
+        )
         #expect(count() == 2)
         #expect(count() == 0)
         // A line counts when it has ended.

@@ -46,8 +46,8 @@ struct EtcdOperator: AsyncParsableCommand {
         subcommands: [
             Run.self, Validate.self, Apply.self, Wait.self,
             Get.self, Describe.self, Plan.self, Diff.self, Events.self,
-            Journal.self, Logs.self, Metrics.self, Usage.self, Endpoints.self, Exec.self,
-            Scale.self,
+            Journal.self, Logs.self, Metrics.self, Top.self, Usage.self, Endpoints.self,
+            Exec.self, Scale.self,
             CredentialsCommand.self, RolloutCommands.self, Replace.self, MoveLeader.self,
             Down.self, Up.self, Delete.self, BackupCommands.self, Restore.self,
             ChaosCommands.self, Explain.self, Convert.self, Crd.self, ControllerCommand.self,

@@ -1,5 +1,6 @@
 import Dispatch
 import Glibc
+import Synchronization
 
 /// The signals that ask the program to end, as something to wait for in place of their sudden
 /// effect.
@@ -7,6 +8,11 @@ import Glibc
 /// Only the first is held back: a second one ends the program at once, as an impatient user wants.
 struct Interruption: Sendable {
     private let signals: AsyncStream<Int32>
+    private let arrival = Arrival()
+
+    private final class Arrival: Sendable {
+        let hasCome = Atomic(false)
+    }
 
     /// From here on SIGINT, SIGTERM and SIGHUP no longer kill the program. A signal that it was
     /// started to ignore, as `nohup` does with SIGHUP, stays ignored.
@@ -21,7 +27,8 @@ struct Interruption: Sendable {
             // Dispatch sees a signal also when it is ignored, and then nothing else does.
             _ = signal(number, SIG_IGN)
             let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
-            source.setEventHandler {
+            source.setEventHandler { [arrival] in
+                arrival.hasCome.store(true, ordering: .relaxed)
                 for number in numbers { _ = signal(number, SIG_DFL) }
                 continuation.yield(number)
                 // The handler keeps its source alive, for as long as the program runs.
@@ -34,6 +41,17 @@ struct Interruption: Sendable {
     /// Returns when the first signal has come, or when the task is cancelled.
     func first() async {
         for await _ in signals { return }
+    }
+
+    /// Waits for a signal, but no longer than this. Unlike a canceled `first`, it can be repeated.
+    func comes(within time: Duration) async -> Bool {
+        let end = ContinuousClock.now + time
+        while !arrival.hasCome.load(ordering: .relaxed) {
+            guard .now < end else { return false }
+            // A canceled task ends as if it was interrupted.
+            guard (try? await Task.sleep(for: .milliseconds(50))) != nil else { break }
+        }
+        return true
     }
 
     private static func isIgnored(_ number: Int32) -> Bool {

@@ -16,6 +16,7 @@ extension ScenarioTests {
                 try await cluster.plugin(
                     "exec quickstart -- etcdctl put /hidden-key/a hidden-value"
                 )
+                try await cluster.plugin("top quickstart", prints: "/hidden-key/")
                 try await cluster.plugin("exec quickstart-1 -- etcdctl user list", prints: "root")
                 let wrote = "gateway.key, root-password, tls.crt, tls.key"
                 try await cluster.plugin(

@@ -34,7 +34,7 @@ extension FieldType {
             .map(["type": "string", "pattern": .text(Schedule.pattern), "maxLength": 256])
         case .paths(let count): FieldType.set(of: .path, atMost: count)
         case .hosts(let count): FieldType.set(of: .address, atMost: count)
-        case .networks(let count): FieldType.set(of: .any, atMost: count)
+        case .networks(let count), .prefixes(let count): FieldType.set(of: .any, atMost: count)
         case .texts(_, let values):
             .map([
                 "type": "object", "maxProperties": 64,
@@ -54,6 +54,7 @@ extension FieldType {
     func celRules(at place: FieldPath) -> [CELRule] {
         switch self {
         case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .hosts, .networks,
+            .prefixes,
             .object, .objects, .permissions:
             return []
         case .quantity(let range):

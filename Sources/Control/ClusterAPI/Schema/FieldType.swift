@@ -16,6 +16,8 @@ package enum FieldType: Hashable, Sendable {
     case hosts(atMost: Int)
     /// Address ranges in CIDR notation.
     case networks(atMost: Int)
+    /// Of etcd keys.
+    case prefixes(atMost: Int)
     /// A map from text to text.
     case texts(keys: TextRule, values: TextRule)
     /// A Kubernetes object with any contents.
@@ -50,6 +52,7 @@ package enum FieldType: Hashable, Sendable {
         case .paths(let count): "a list of at most \(count) unique paths"
         case .hosts(let count): "a list of at most \(count) unique host names and IP addresses"
         case .networks(let count): "a list of at most \(count) unique ranges, such as 10.0.0.0/8"
+        case .prefixes(let count): "a list of at most \(count) unique key prefixes"
         case .texts: "a map of strings to strings"
         case .object: "a map, as in a Kubernetes Pod"
         case .objects: "a list of maps, as in a Kubernetes Pod"
@@ -68,7 +71,7 @@ package enum FieldType: Hashable, Sendable {
         case .quantity: "quantity"
         case .duration: "duration"
         case .schedule: "schedule"
-        case .paths, .hosts, .networks: "[]string"
+        case .paths, .hosts, .networks, .prefixes: "[]string"
         case .texts: "map[string]string"
         case .object: "object"
         case .objects, .permissions: "[]object"

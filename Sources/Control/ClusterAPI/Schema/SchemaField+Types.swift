@@ -285,6 +285,18 @@ extension SchemaField {
         }
     }
 
+    static func prefixes(
+        _ path: String,
+        _ place: any Place<[String]>,
+        atMost count: Int,
+        _ summary: String
+    ) -> Self {
+        let type = FieldType.prefixes(atMost: count)
+        return uniqueTexts(path, type, place, atMost: count, summary) { value throws(ValueError) in
+            try TextRule.any.checked(value)
+        }
+    }
+
     private static func uniqueTexts(
         _ path: String,
         _ type: FieldType,

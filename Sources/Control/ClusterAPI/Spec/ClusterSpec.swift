@@ -78,6 +78,8 @@ package struct ClusterSpec: Hashable, Sendable {
         package var snapshotCount: Int64 = 10_000
         package var maxRequestBytes = Quantity(bytes: 1_572_864)
         package var autoCompaction = AutoCompaction()
+        /// The prefixes whose writes members log; "" stands for all keys.
+        package var writeLogPrefixes: [String] = []
         /// Further flags, by name without dashes, sorted by name.
         package var extraArgs: [Argument] = []
 

@@ -49,6 +49,25 @@ extension EtcdCluster {
             return "is required when spec.engine.type is etcd; set it to the path of an etcd "
                 + "binary, or on Kubernetes set spec.engine.etcd.image"
         },
+        .error(
+            "spec.settings.writeLog.prefixes",
+            and: "spec.engine.type",
+            cel: CELRule(
+                at: "spec",
+                "!has(self.engine) || self.engine.type == 'embedded' || !has(self.settings) "
+                    + "|| !has(self.settings.writeLog) "
+                    + "|| !has(self.settings.writeLog.prefixes) "
+                    + "|| size(self.settings.writeLog.prefixes) == 0",
+                says: "settings.writeLog needs the embedded engine"
+            )
+        ) { subject in
+            let spec = subject.cluster.spec
+            guard !spec.settings.writeLogPrefixes.isEmpty, case .etcd = spec.engine else {
+                return nil
+            }
+            return "needs the embedded engine, because upstream etcd has no write log; remove this "
+                + "field, or set spec.engine.type to embedded"
+        },
     ]
 
     private static let timingRules: [SpecRule<EtcdCluster>] = [

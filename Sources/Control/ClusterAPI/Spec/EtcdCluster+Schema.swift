@@ -50,6 +50,7 @@ extension EtcdCluster {
             "Automatic compaction of the key history. Without compaction, the history of a "
                 + "write-heavy cluster eventually fills the storage quota."
         ),
+        FieldGroup("spec.settings.writeLog", "A log of who changes which keys."),
         FieldGroup("spec.network", "Address and ports that members listen on."),
         FieldGroup("spec.auth", "etcd authentication, and the operator's credentials."),
         FieldGroup("spec.healing", "Failure detection and automatic repair."),
@@ -217,6 +218,13 @@ extension EtcdCluster {
             \.spec.settings.autoCompaction.revisions,
             in: 1...1_000_000_000_000,
             "Number of revisions kept in mode Revision."
+        ),
+        .prefixes(
+            "spec.settings.writeLog.prefixes",
+            \.spec.settings.writeLogPrefixes,
+            atMost: 64,
+            "Key prefixes for which members log who puts or deletes a key, as JSON lines without "
+                + "values. The empty prefix covers all keys. Needs the embedded engine."
         ),
         .texts(
             "spec.settings.extraArgs",

@@ -10,6 +10,7 @@ package struct ManagedFlags {
         "max-request-bytes": "spec.settings.maxRequestBytes",
         "quota-backend-bytes": "spec.storage.quota",
         "snapshot-count": "spec.settings.snapshotCount",
+        "write-log-prefixes": "spec.settings.writeLog.prefixes",
     ]
 
     /// Flags that would change who a member is, where it is, or how the operator finds it.

@@ -61,7 +61,8 @@ extension ExitCause {
                 self = known(ExitCause.isRoutine(last) ? "" : lastWords)
                 return
             }
-            for line in lines + panics {
+            // The write log quotes clients' keys.
+            for line in lines + panics where !line.contains(#""msg":"write""#) {
                 let text = line.lowercased()
                 if let known = ExitCause.marks.first(where: { $0.0.contains(where: text.contains) })
                 {

@@ -88,8 +88,22 @@ package struct MemberFlags {
             own.append(("auto-compaction-retention", "\(compaction.revisions)"))
         }
         if let version = spec.embeddedVersion { own.append(("compatibility", version.line)) }
+        if !settings.writeLogPrefixes.isEmpty {
+            let list = settings.writeLogPrefixes.map(Self.encoded).joined(separator: ",")
+            own.append(("write-log-prefixes", list))
+        }
         own += tlsFlags(of: member.slot)
         return (own + settings.extraArgs.map { ($0.name, $0.value) }).map { "--\($0.0)=\($0.1)" }
+    }
+
+    /// An item of `--write-log-prefixes`.
+    private static func encoded(prefix: String) -> String {
+        guard !prefix.isEmpty else { return "*" }
+        return prefix.utf8.map { byte in
+            let isPlain = (0x21..<0x7F).contains(byte) && !"%,*".utf8.contains(byte)
+            if isPlain { return String(Unicode.Scalar(byte)) }
+            return (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+        }.joined()
     }
 
     /// With both schemes, one port serves both.

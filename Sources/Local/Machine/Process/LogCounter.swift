@@ -32,7 +32,9 @@ package struct LogCounter {
         offset += Int64(end) + 1
         return bytes[..<end].split(separator: newline).count { line in
             let text = String(decoding: line, as: UTF8.self)
-            return words.contains { text.contains($0) }
+            // The other fields of a JSON line may quote a client's key.
+            let start = text.hasPrefix("{") ? #""msg":""# : ""
+            return words.contains { text.contains(start + $0) }
         }
     }
 }

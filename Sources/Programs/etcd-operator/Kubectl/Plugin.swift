@@ -22,9 +22,8 @@ struct Plugin: ParsableCommand {
         subcommands: [
             PluginPlan.self, PluginDescribe.self, PluginJournal.self, PluginLogs.self,
             PluginExec.self, PluginCredentials.self, PluginRollout.self, PluginReplace.self,
-            PluginMoveLeader.self, PluginUsage.self, PluginBackup.self, PluginRestore.self,
-            PluginAdopt.self,
-            PluginReport.self,
+            PluginMoveLeader.self, PluginTop.self, PluginUsage.self, PluginBackup.self,
+            PluginRestore.self, PluginAdopt.self, PluginReport.self,
         ]
     )
 

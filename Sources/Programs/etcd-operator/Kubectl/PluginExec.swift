@@ -6,7 +6,6 @@ import Glibc
 import KubernetesAPI
 import KubernetesRuntime
 import Machine
-import TLS
 
 struct PluginExec: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -146,17 +145,7 @@ struct ServedMember: ParsableArguments {
         let cluster = try served.resource()
         _ = try cluster.member(named: target.names.member)
         let members = cluster.status?.members ?? []
-        let user = try served.administrator(of: cluster)
-        var access = ClusterAccess(user: { user })
-        access.knownAddress = { _ in "127.0.0.1" }
-        if members.contains(where: { $0.clientURL.hasPrefix("https://") }) {
-            let files = try served.identityFiles(cluster.spec)
-            var settings = TLSSettings()
-            if let text = files["ca.crt"] { settings.trustedCAs = .text(text) }
-            settings.certificate = files["tls.crt"].map { .text($0) }
-            settings.key = files["tls.key"].map { .text($0) }
-            access.tls = { [settings] in settings }
-        }
+        let access = try served.forwardedAccess(to: cluster)
         let ports = try PortForwards(to: members, kubectl)
         defer { withExtendedLifetime(ports) {} }
         let urls = ports.forwards.map(\.namedURL)

@@ -78,7 +78,8 @@ enum ReportFilter {
         var kept: Object = [:]
         for (key, value) in entry.fields {
             let isNumber = value.intValue != nil || value.stringValue.flatMap { UInt64($0) } != nil
-            let isCount = isNumber && !key.contains("key") && !key.contains("value")
+            let isCount =
+                isNumber && !["key", "value", "rangeEnd", "user"].contains { key.contains($0) }
             kept[key] = logFields.contains(key) || isCount || value.boolValue != nil ? value : mark
         }
         // A fatal error has its details in the message, and they may quote a key.

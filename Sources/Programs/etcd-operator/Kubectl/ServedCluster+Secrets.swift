@@ -4,6 +4,7 @@ import EtcdAdmin
 import EtcdClient
 import FoundationEssentials
 import KubernetesAPI
+import TLS
 
 /// What a client needs from a cluster's Secrets, read with the user's own permissions.
 extension ServedCluster {
@@ -55,6 +56,23 @@ extension ServedCluster {
             }
         }
         return try rootPassword(cluster.spec).map { EtcdUser(name: "root", password: $0) }
+    }
+
+    /// For a client that reaches the members through `PortForwards`, with the root role.
+    func forwardedAccess(to cluster: EtcdCluster) throws -> ClusterAccess {
+        let members = cluster.status?.members ?? []
+        let user = try administrator(of: cluster)
+        var access = ClusterAccess(user: { user })
+        access.knownAddress = { _ in "127.0.0.1" }
+        if members.contains(where: { $0.clientURL.hasPrefix("https://") }) {
+            let files = try identityFiles(cluster.spec)
+            var settings = TLSSettings()
+            if let text = files["ca.crt"] { settings.trustedCAs = .text(text) }
+            settings.certificate = files["tls.crt"].map { .text($0) }
+            settings.key = files["tls.key"].map { .text($0) }
+            access.tls = { [settings] in settings }
+        }
+        return access
     }
 
     /// Empty if it does not exist.
