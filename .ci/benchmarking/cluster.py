@@ -6,7 +6,7 @@ import shutil
 import socket
 import subprocess
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -205,7 +205,11 @@ def launch(setup: Setup, binary: Path, ports: range, port: int, *flags: str) -> 
 
 @contextlib.contextmanager
 def running(
-    setup: Setup, binary: Path, size: int, prepare: Callable[[range, int], None] | None = None
+    setup: Setup,
+    binary: Path,
+    size: int,
+    prepare: Callable[[range, int], None] | None = None,
+    flags: Sequence[str] = (),
 ) -> Iterator[Cluster]:
     """A new cluster, whose processes and data are gone afterwards.
 
@@ -226,7 +230,7 @@ def running(
             for port in ports:
                 prepare(ports, port)
         for port in ports:
-            cluster.members.append(launch(setup, binary, ports, port))
+            cluster.members.append(launch(setup, binary, ports, port, *flags))
         cluster.wait_for_leader()
         yield cluster
     finally:

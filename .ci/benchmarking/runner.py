@@ -65,6 +65,8 @@ class Runner:
     workloads: list[Workload]
     extras: list[str]
     seconds: float
+    # Further flags of the measured server.
+    flags: list[str]
 
     def run(self, size: int) -> None:
         counts = self.calibrate(size) if self.workloads else {}
@@ -104,7 +106,8 @@ class Runner:
         has_failover = FAILOVER in self.extras and size > 1
         if not self.workloads and not has_failover:
             return
-        with running(self.setup, self.binaries[server], size) as cluster:
+        flags = self.flags if server == self.results.ours else []
+        with running(self.setup, self.binaries[server], size, flags=flags) as cluster:
             failures = len(self.results.failures)
             for workload in self.workloads:
                 with self.recording(Sample(workload.name, size, server, number)) as sample:
