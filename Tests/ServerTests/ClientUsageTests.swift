@@ -96,6 +96,34 @@ extension RunningMembers {
             }
         }
 
+        @Test func `a watch ends when its user may no longer read its keys`() async throws {
+            try await AuthCluster.with { cluster in
+                try cluster.start()
+                let anonymous = try await cluster.connect()
+                try await anonymous.enableAuth()
+                let (user, root) = (
+                    try await anonymous.logIn("u"), try await anonymous.logIn("root")
+                )
+                func revoke(_ keys: String) async throws {
+                    let type = AuthRoleRevokePermissionRequest.self
+                    _ = try await root.outcome(
+                        "Auth/RoleRevokePermission",
+                        type,
+                        "role:'r' \(keys)"
+                    )
+                }
+                try await WatchClient.with(port: cluster.clientPort(0), metadata: user.metadata) {
+                    try await $0.create("b")
+                    _ = try await $0.next()
+                    try await revoke("key:'w'")
+                    _ = try await root.put("b")
+                    #expect(try await $0.next().events.count == 1)
+                    try await revoke("key:'b' range_end:'d'")
+                    #expect(await $0.end().code == .permissionDenied)
+                }
+            }
+        }
+
         @Test func `the logs name the user, and never a value`() async throws {
             try await AuthCluster.with { cluster in
                 let flags = [

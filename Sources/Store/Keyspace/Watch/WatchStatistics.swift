@@ -9,6 +9,10 @@ package struct WatchStatistics: Sendable {
 }
 
 extension WatchHub {
+    package func watchedRanges(on id: WatchStreamID) -> [KeyRange] {
+        streams[id]?.watchers.values.map(\.keys.range) ?? []
+    }
+
     package func watchCount(on id: WatchStreamID) -> Int { streams[id]?.watchers.count ?? 0 }
 
     package var statistics: WatchStatistics {

@@ -29,6 +29,9 @@ final class MemberLoop {
     var onChanges: (([[Change]]) -> Void)?
     /// Told of `Turn.earlyChanges`, after those.
     var onEarlyChanges: (([Change]) -> Void)?
+    /// Called before `onChanges`, after a turn that changed users or roles.
+    var onAuthChanged: (() -> Void)?
+    private var authRevision: UInt64 = 0
     var onLoggedWrites: (([LoggedWrite]) -> Void)?
     /// Called at each tick while the member is behind because of its disk.
     var onBehind: (() -> Void)?
@@ -315,6 +318,10 @@ final class MemberLoop {
         compactionTimings.noteTurn(since: start, member.keyspace)
         if let index = turn.lostUpTo { return fail(.lostEntries(upTo: index)) }
         if let (number, batch) = turn.log { write(batch, number: number) }
+        if authRevision != member.keyspace.auth.revision {
+            authRevision = member.keyspace.auth.revision
+            onAuthChanged?()
+        }
         if !turn.changes.isEmpty { onChanges?(turn.changes) }
         if !turn.earlyChanges.isEmpty { onEarlyChanges?(turn.earlyChanges) }
         if !turn.loggedWrites.isEmpty { onLoggedWrites?(turn.loggedWrites) }

@@ -32,6 +32,7 @@ final class WatchService {
         hub.meter.onInterval = { [weak loop = calls.loop] in loop?.keepLeading() }
         calls.loop.onChanges = { [weak self] in self?.publish($0) }
         calls.loop.onEarlyChanges = { [weak self] in self?.prepare($0) }
+        calls.loop.onAuthChanged = { [weak self] in self?.endRevoked() }
         calls.loop.onBehind = { [weak self] in self?.sendAway() }
         calls.loop.onReopened = { [weak self] in self?.restore() }
     }
@@ -62,6 +63,24 @@ final class WatchService {
         }
     }
 
+    /// Ends the streams that watch keys which their user may no longer read. Canceling one watch
+    /// would close its channel in Go's client without an error.
+    private func endRevoked() {
+        let auth = calls.member.keyspace.auth
+        guard auth.isEnabled else { return }
+        for session in sessions.values {
+            guard let user = session.stream.user, !user.isEmpty else { continue }
+            let reader = AuthIdentity(name: user, revision: auth.revision)
+            do throws(EtcdError) {
+                for range in hub.watchedRanges(on: session.id) {
+                    try auth.check(.read, range, by: reader)
+                }
+            } catch {
+                end(session, ServiceCalls.status(.permissionDenied))
+            }
+        }
+    }
+
     // MARK: The member
 
     private func publish(_ transactions: [[Change]]) {
@@ -74,6 +93,7 @@ final class WatchService {
     }
 
     private func restore() {
+        endRevoked()
         hub.restore(calls.member.keyspace)
         send()
     }
@@ -142,8 +162,8 @@ final class WatchService {
         if hub.isFull(session.id) { session.setPaused(true) }
     }
 
-    /// Permissions are checked only when a watch is created. The reason has the form of a Go gRPC
-    /// error, which clients compare to decide whether to log in again.
+    /// The reason has the form of a Go gRPC error, which clients compare to decide whether to log
+    /// in again.
     private func denial(of watch: Watch, _ call: ServerCall) -> String? {
         do throws(EtcdError) {
             let reader = try calls.auth.reader(of: call)

@@ -9,16 +9,17 @@ import Prometheus
 final class ClientAccounting {
     static let path = "/etcdmember.Clients/Top"
 
-    private struct Origin: Hashable {
+    private struct Origin {
         let user: String
         let address: SocketAddress?
+        let account: ClientLedger.Account
     }
 
     private let calls: ServiceCalls
     private let watches: WatchService
     private let ledger = ClientLedger()
-    /// Spares most calls the formatting of their address.
-    private var accounts: [Origin: ClientLedger.Account] = [:]
+    /// By the client's port. Spares most calls the formatting and hashing of their address.
+    private var origins = [Origin?](repeating: nil, count: 4_096)
     private var periodStarts = (previous: NIODeadline.now(), current: NIODeadline.now())
     /// Of the leases that were granted through this member.
     private var leaseOwners: [LeaseID: ClientName] = [:]
@@ -26,7 +27,6 @@ final class ClientAccounting {
     private weak var keyspace: Keyspace?
 
     private static let period = TimeAmount.seconds(5)
-    private static let maxCachedAccounts = 4_096
 
     init(_ calls: ServiceCalls, _ watches: WatchService) {
         self.calls = calls
@@ -39,7 +39,6 @@ final class ClientAccounting {
         calls.loop.eventLoop.assumeIsolated().scheduleTask(in: Self.period) { [weak self] in
             guard let self, !calls.loop.isStopped else { return }
             ledger.beginPeriod()
-            accounts = [:]
             periodStarts = (periodStarts.current, .now())
             forgetLeasesEndedBySnapshot()
             scheduleNextPeriod()
@@ -67,7 +66,10 @@ final class ClientAccounting {
             account.add(counts)
             // A slow request weighs as much as a large one: a millisecond counts as a kilobyte.
             let weight = counts.weight + Int(counts.seconds * 1e6)
-            account.prefixes.note(call.request, keyPaths, weight: weight)
+            // Of a busy client's light requests, every seventh stands for the others.
+            let step = account.counts.requests > 1_000 && weight < 100_000 ? 7 : 1
+            guard account.counts.requests.isMultiple(of: step) else { return }
+            account.prefixes.note(call.request, keyPaths, weight: step * weight)
         }
     }
 
@@ -103,11 +105,15 @@ final class ClientAccounting {
     }
 
     private func account(of call: ServerCall) -> ClientLedger.Account {
-        let origin = Origin(user: calls.auth.name(of: call), address: call.remoteAddress)
-        if let known = accounts[origin], known.isOpen { return known }
-        if accounts.count >= Self.maxCachedAccounts { accounts = [:] }
+        let (user, address) = (calls.auth.name(of: call), call.remoteAddress)
+        let slot = (address?.port ?? 0) % origins.count
+        if let known = origins[slot], known.account.isOpen, known.user == user,
+            known.address == address
+        {
+            return known.account
+        }
         let account = ledger.account(of: name(of: call))
-        accounts[origin] = account
+        origins[slot] = Origin(user: user, address: address, account: account)
         return account
     }
 
