@@ -72,6 +72,54 @@ spec:
                 type: integer
                 format: int64
                 description: Size of the backup in the store, in bytes.
+              reason:
+                type: string
+                description: Set while the backup cannot be taken.
+              observedGeneration:
+                type: integer
+                format: int64
+                description: Generation that this describes.
+              conditions:
+                type: array
+                description: Ready, and Stalled while there is a reason.
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - type
+                items:
+                  type: object
+                  required:
+                  - type
+                  - status
+                  - reason
+                  - message
+                  - lastTransitionTime
+                  properties:
+                    type:
+                      type: string
+                      description: Type of the condition.
+                    status:
+                      type: string
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      description: 'Status of the condition: True, False or Unknown.'
+                    reason:
+                      type: string
+                      description: Machine-readable CamelCase reason for the status.
+                    message:
+                      type: string
+                      description: Human-readable explanation of the status.
+                    lastTransitionTime:
+                      type: string
+                      format: date-time
+                      description: Last time the condition changed from one status to another.
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                      description: The metadata.generation that the condition was evaluated for.
+            default:
+              observedGeneration: -1
     subresources:
       status: {}
     additionalPrinterColumns:

@@ -3042,6 +3042,8 @@ spec:
                       type: integer
                       format: int64
                       description: Seconds until the cluster was available again.
+            default:
+              observedGeneration: -1
     subresources:
       status: {}
       scale:

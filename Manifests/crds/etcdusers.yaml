@@ -123,6 +123,27 @@ spec:
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                 maxLength: 253
                 description: Secret to write the credentials to. Defaults to <metadata.name>-etcd. Kubernetes only.
+              secretLabels:
+                type: object
+                maxProperties: 64
+                additionalProperties:
+                  type: string
+                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?)?$
+                  maxLength: 63
+                description: Labels of the Secret, besides the cluster's commonLabels. Kubernetes only.
+                x-kubernetes-validations:
+                - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
+                  message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
+              secretAnnotations:
+                type: object
+                maxProperties: 64
+                additionalProperties:
+                  type: string
+                  maxLength: 4096
+                description: Annotations of the Secret, besides the cluster's commonAnnotations. Kubernetes only.
+                x-kubernetes-validations:
+                - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
+                  message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
               softLimit:
                 anyOf:
                 - type: integer
@@ -190,7 +211,7 @@ spec:
                 description: Generation that this describes.
               conditions:
                 type: array
-                description: The condition Ready.
+                description: Ready, and Stalled while only a person can help.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -289,6 +310,8 @@ spec:
                   safetyBackup:
                     type: string
                     description: Backup of the state before it.
+            default:
+              observedGeneration: -1
     subresources:
       status: {}
     additionalPrinterColumns:
@@ -297,10 +320,10 @@ spec:
       jsonPath: .spec.cluster
     - name: Ready
       type: string
-      jsonPath: .status["conditions[?(@"]["type=="Ready")]"].status
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
     - name: Reason
       type: string
-      jsonPath: .status["conditions[?(@"]["type=="Ready")]"].reason
+      jsonPath: .status.conditions[?(@.type=="Ready")].reason
     - name: Keys
       type: integer
       jsonPath: .status.usage.keys

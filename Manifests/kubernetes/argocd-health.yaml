@@ -1,4 +1,4 @@
-# Teaches Argo CD the health of an EtcdCluster. This is a patch for its ConfigMap, so do not apply
+# Teaches Argo CD the health of the three kinds. This is a patch for its ConfigMap, so do not apply
 # it. List it under `patches` in Argo CD's kustomization, or run:
 #
 #   kubectl patch configmap argocd-cm -n argocd --type=merge --patch-file argocd-health.yaml
@@ -7,7 +7,12 @@ kind: ConfigMap
 metadata:
   name: argocd-cm
 data:
-  resource.customizations.health.etcd-operator.dev_EtcdCluster: |
+  resource.customizations.health.etcd-operator.dev_EtcdCluster: &check |
+    -- An older operator gave an EtcdBackup only its phase.
+    if obj.status ~= nil and obj.status.phase == "Taken" then
+      return {status = "Healthy", message = obj.status.backup}
+    end
+
     local unread = {status = "Progressing", message = "waiting for the operator to read the spec"}
     if obj.status == nil or obj.status.observedGeneration ~= obj.metadata.generation then
       return unread
@@ -33,3 +38,5 @@ data:
       return {status = "Suspended", message = ready.message}
     end
     return {status = "Progressing", message = ready.message}
+  resource.customizations.health.etcd-operator.dev_EtcdUser: *check
+  resource.customizations.health.etcd-operator.dev_EtcdBackup: *check

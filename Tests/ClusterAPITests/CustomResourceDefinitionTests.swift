@@ -148,9 +148,15 @@ import YAML
         }
     }
 
+    @Test func `a column keeps its filter, and a new object has a status that is not ready`() {
+        let text = Node.yaml([Node(CustomResourceDefinition<UserResource>().tree)])
+        #expect(text.contains(#".status.conditions[?(@.type=="Ready")].status"#))
+        #expect(text.contains("observedGeneration: -1"))
+    }
+
     @Test func `columns and the scale subresource show fields that there are`() throws {
-        for column in schema.columns where column.path.names[0] != "metadata" {
-            _ = try node(column.path)
+        for column in schema.columns where !column.path.hasPrefix("metadata") {
+            _ = try node(FieldPath(parsing: column.path))
         }
         let scale = try #require(version?["subresources"]?["scale"])
         #expect(scale.fields.count == 3)

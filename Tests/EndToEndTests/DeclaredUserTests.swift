@@ -47,6 +47,17 @@ extension EndToEndTests {
                 let yaml = try await cluster.succeed("get", "eu", "mail", "-o=yaml")
                 #expect(yaml.contains("  usage:\n") && yaml.contains("    keys: 1\n"), "\(yaml)")
 
+                // Taking access away needs no password.
+                try await mail.declare(
+                    "password: {file: absent}",
+                    prefix: "/mail/b",
+                    isReady: false
+                )
+                try await eventually("mail has lost its prefix") {
+                    try await !mail.succeeds("get", "/mail/a")
+                }
+                try await mail.declare(prefix: "/mail/a")
+
                 let outdated = try shop.login()
                 try await shop.declare("rotatePassword: again", prefix: "/store/")
                 try FileManager.default.removeItem(atPath: mail.manifest)
@@ -120,7 +131,7 @@ private struct Tenant {
     private var files: String { "\(cluster.folder.path)/\(name)" }
 
     /// Waits until the user is Ready with these fields, and saves its credentials.
-    func declare(_ fields: String = "", prefix: String? = nil) async throws {
+    func declare(_ fields: String = "", prefix: String? = nil, isReady: Bool = true) async throws {
         let prefix = prefix ?? "/\(name)/"
         let text = """
             apiVersion: etcd-operator.dev/v1alpha1
@@ -132,6 +143,7 @@ private struct Tenant {
               \(fields)
             """
         try Data(text.utf8).write(to: URL(fileURLWithPath: manifest), options: .atomic)
+        guard isReady else { return }
         try await eventually("\(name) is ready", within: .seconds(60)) {
             let yaml = try await cluster.operatorCommand("get", "eu", name, "-o=yaml").output
             let field = fields.prefix { $0 != ":" } + ":"

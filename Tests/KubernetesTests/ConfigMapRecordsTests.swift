@@ -49,6 +49,9 @@ final class RecordServer: APIServer {
         if let old = state.objects[key] {
             if request.verb == .get { return .success(old) }
             if request.verb == .create { return .failure(conflict) }
+            if request.verb == .delete {
+                return .success(state.objects.removeValue(forKey: key) ?? old)
+            }
             let isStale = new.resourceVersion != old.resourceVersion
             if request.verb == .update, isStale { return .failure(conflict) }
             if request.verb == .mergePatch {

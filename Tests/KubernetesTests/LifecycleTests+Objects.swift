@@ -47,9 +47,10 @@ extension LifecycleTests {
             guard file != "Objects/ObjectApplier.swift" else { continue }
             #expect(!text.contains(/(create|delete)\(\s*\.(pods|claims)/), "\(file)")
         }
-        // These delete an EndpointSlice, a cluster's Secrets and record, and its NetworkPolicy.
+        // These delete an EndpointSlice, Secrets, a cluster's record, and its NetworkPolicy.
         let others = [
             "Adoption/ClientRoutes.swift", "DataDeletion.swift", "Objects/SharedObjects.swift",
+            "Users/UserSecrets.swift",
         ]
         #expect(deleting.filter { !others.contains($0) } == ["Objects/ObjectApplier.swift"])
     }

@@ -49,4 +49,33 @@ import Testing
         try await secrets.publish([user])
         #expect(published() == "shop-dr-etcd")
     }
+
+    @Test func `a Secret that is renamed or deleted keeps its password`() async throws {
+        let bench = try await SecurityBench()
+        await bench.runtime.maintain(bench.record)
+        let secrets = UserSecrets(bench.runtime)
+        let credentials = UserCredentials(files: ["password": "kept"])
+        try await secrets.save(credentials, of: served(["cluster": "orders", "secretName": "one"]))
+        let renamed = served(["cluster": "orders", "secretName": "two"])
+        let found = try await secrets.credentials(of: renamed)
+        #expect(found?.files == credentials.files && found?.needsSaving == true)
+        try await secrets.save(credentials, of: renamed)
+        #expect(bench.secret("one").isNull && bench.value("password", of: "two") == "kept")
+        #expect(try await secrets.credentials(of: renamed) == credentials)
+        bench.put(nil, as: "two")
+        #expect(try await secrets.credentials(of: renamed) == found)
+    }
+
+    @Test func `new labels and annotations reach an existing Secret`() async throws {
+        let bench = try await SecurityBench()
+        await bench.runtime.maintain(bench.record)
+        let secrets = UserSecrets(bench.runtime)
+        let credentials = UserCredentials(files: ["password": "kept"])
+        try await secrets.save(credentials, of: served(["cluster": "orders"]))
+        let user = served(["cluster": "orders", "secretAnnotations": ["mirror": "yes"]])
+        #expect(try await secrets.credentials(of: user)?.needsSaving == true)
+        try await secrets.save(credentials, of: user)
+        #expect(bench.secret("shop-dr-etcd").annotations["mirror"] == "yes")
+        #expect(try await secrets.credentials(of: user) == credentials)
+    }
 }

@@ -246,4 +246,34 @@ import Testing
         let users = desk.catalog.users(of: ClusterName(namespace: "default", name: "a"))
         #expect(users.all.count == 1 && users.valid.isEmpty && !users.isComplete)
     }
+
+    private static let shop = Array(
+        """
+        apiVersion: etcd-operator.dev/v1alpha1
+        kind: EtcdUser
+        metadata: { name: shop }
+        spec: { cluster: a }
+
+        """.utf8
+    )
+
+    @Test(arguments: [[], shop + Array("typo: 1\n".utf8)])
+    func `an empty or invalid file keeps its users as they were`(text: [UInt8]) {
+        var desk = Desk()
+        for version in [Self.shop, text] {
+            desk.show(["/s/a.yaml": Self.text(["a"]), "/s/shop.yaml": version])
+        }
+        let users = desk.catalog.users(of: ClusterName(name: "a"))
+        #expect(users.valid.map(\.name) == ["shop"] && users.invalidEdits["shop"] != nil)
+    }
+
+    @Test(arguments: [false, true])
+    func `a broken file holds back a deletion only if it names the user`(isMoved: Bool) {
+        var desk = Desk()
+        desk.show(["/s/a.yaml": Self.text(["a"]), "/s/shop.yaml": Self.shop])
+        let broken = (isMoved ? Self.shop : Self.text(["b"])) + Array("\ntypo: 1\n".utf8)
+        desk.show(["/s/a.yaml": Self.text(["a"]), "/s/b.yaml": broken])
+        let users = desk.catalog.users(of: ClusterName(name: "a"))
+        #expect(users.all.isEmpty && users.isSurelyUndeclared("shop") == !isMoved)
+    }
 }

@@ -50,6 +50,14 @@ import Testing
         }
     }
 
+    @Test func `a restore that makes a managed user root is undone without its password`() {
+        let restored = UserObservation(roles: ["root"], grants: nil)
+        #expect(restored.conflict(over: "shop", isManaged: true) == nil)
+        let expected: [UserChange] = [.addRole, .grantRole, .revokeRole("root")]
+        #expect(restored.accessChanges(toward: user("shop")) == expected)
+        #expect(UserObservation().accessChanges(toward: user("shop")).isEmpty)
+    }
+
     @Test func `a key in two ranges counts once in the total`() {
         let shop = user(
             "shop",
@@ -91,6 +99,10 @@ import Testing
         let writer = user("writer", Permission(.key("/a/k"), .write))
         let blocked = observe(shop, writer).rewindStatus(of: shop)
         #expect(blocked?.message == "user writer may write some of the same keys")
+        var invalid = user("writer")
+        invalid.rejection = "a typo"
+        let doubt = observe(shop, invalid).rewindStatus(of: shop)
+        #expect(doubt?.message.hasPrefix("user writer has no valid declaration") == true)
     }
 
     @Test func `a username belongs to the resource of that name, or else to the first`() {

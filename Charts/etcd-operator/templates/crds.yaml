@@ -77,6 +77,54 @@ spec:
                 type: integer
                 format: int64
                 description: Size of the backup in the store, in bytes.
+              reason:
+                type: string
+                description: Set while the backup cannot be taken.
+              observedGeneration:
+                type: integer
+                format: int64
+                description: Generation that this describes.
+              conditions:
+                type: array
+                description: Ready, and Stalled while there is a reason.
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - type
+                items:
+                  type: object
+                  required:
+                  - type
+                  - status
+                  - reason
+                  - message
+                  - lastTransitionTime
+                  properties:
+                    type:
+                      type: string
+                      description: Type of the condition.
+                    status:
+                      type: string
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      description: 'Status of the condition: True, False or Unknown.'
+                    reason:
+                      type: string
+                      description: Machine-readable CamelCase reason for the status.
+                    message:
+                      type: string
+                      description: Human-readable explanation of the status.
+                    lastTransitionTime:
+                      type: string
+                      format: date-time
+                      description: Last time the condition changed from one status to another.
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                      description: The metadata.generation that the condition was evaluated for.
+            default:
+              observedGeneration: -1
     subresources:
       status: {}
     additionalPrinterColumns:
@@ -3145,6 +3193,8 @@ spec:
                       type: integer
                       format: int64
                       description: Seconds until the cluster was available again.
+            default:
+              observedGeneration: -1
     subresources:
       status: {}
       scale:
@@ -3316,6 +3366,27 @@ spec:
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                 maxLength: 253
                 description: Secret to write the credentials to. Defaults to <metadata.name>-etcd. Kubernetes only.
+              secretLabels:
+                type: object
+                maxProperties: 64
+                additionalProperties:
+                  type: string
+                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?)?$
+                  maxLength: 63
+                description: Labels of the Secret, besides the cluster's commonLabels. Kubernetes only.
+                x-kubernetes-validations:
+                - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
+                  message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
+              secretAnnotations:
+                type: object
+                maxProperties: 64
+                additionalProperties:
+                  type: string
+                  maxLength: 4096
+                description: Annotations of the Secret, besides the cluster's commonAnnotations. Kubernetes only.
+                x-kubernetes-validations:
+                - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
+                  message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
               softLimit:
                 anyOf:
                 - type: integer
@@ -3383,7 +3454,7 @@ spec:
                 description: Generation that this describes.
               conditions:
                 type: array
-                description: The condition Ready.
+                description: Ready, and Stalled while only a person can help.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -3482,6 +3553,8 @@ spec:
                   safetyBackup:
                     type: string
                     description: Backup of the state before it.
+            default:
+              observedGeneration: -1
     subresources:
       status: {}
     additionalPrinterColumns:
@@ -3490,10 +3563,10 @@ spec:
       jsonPath: .spec.cluster
     - name: Ready
       type: string
-      jsonPath: .status["conditions[?(@"]["type=="Ready")]"].status
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
     - name: Reason
       type: string
-      jsonPath: .status["conditions[?(@"]["type=="Ready")]"].reason
+      jsonPath: .status.conditions[?(@.type=="Ready")].reason
     - name: Keys
       type: integer
       jsonPath: .status.usage.keys

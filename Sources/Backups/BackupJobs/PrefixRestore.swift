@@ -43,13 +43,14 @@ package struct PrefixRestore {
     ///
     /// - Parameters:
     ///   - spans: Sorted, not overlapping, and at least one.
-    ///   - scope: Describes them after "no key", such as `had prefix /a/`.
+    ///   - scope: Describes them after "no key", such as `had prefix /a/`. Nil allows a restore
+    ///     that only deletes.
     ///   - folder: A directory for temporary files; it may be removed once this returns.
     package init(
         of cluster: ClusterDirectory,
         to past: PastSnapshot,
         spans: [KeySpan],
-        scope: String,
+        scope: String?,
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) {
@@ -68,7 +69,7 @@ package struct PrefixRestore {
             prefix: Self.prefix(of: spans),
             asJSON: true
         )
-        if let removed = try countOfRemovals() {
+        if let scope, let removed = try countOfRemovals() {
             let revision = try await reader.facts(of: now).hashRevision
             try await refuseToEmpty(scope, removed, at: revision)
         }

@@ -80,8 +80,10 @@ package struct RewindJob {
         let past = try PastSnapshot(at: moment, of: cluster.name, spec, uid: record.uid, cluster)
         try note("comparing the keys with \(past.name)", &status)
         let keys = try await compare(with: past)
-        let backup = try await keys.backUp(memberBinary: memberBinary) { _ in }
-        status.safetyBackup = status.safetyBackup ?? backup
+        // With a backup for each attempt, retention would soon expire the older ones.
+        if status.safetyBackup == nil {
+            status.safetyBackup = try await keys.backUp(memberBinary: memberBinary) { _ in }
+        }
         try note("writing the keys of \(past.name)", &status)
         let outcome = try await keys.apply { _ in }
         status.phase = .done
@@ -96,7 +98,7 @@ package struct RewindJob {
         }
         // What this leaves, the next rewind removes.
         defer { try? disk.removeAll(folder) }
-        let scope = "of user \(order.user) existed"
+        let scope = order.isUndo == true ? nil : "of user \(order.user) existed"
         return try await PrefixRestore(
             of: cluster,
             to: past,
@@ -134,13 +136,19 @@ extension BackupDirectory {
         try StateFile.save(all, at: rewindSourcesPath, on: disk)
     }
 
-    /// The rewinds that have begun and not ended, whose sources retention must keep.
+    /// What retention must keep for the rewinds that have begun and not ended: their sources, and
+    /// their safety backups.
     func pendingRewinds() -> [ClusterSpec.Restore] {
         let results = (try? rewinds()) ?? [:]
-        let pending = rewindSources().filter { user, wanted in
-            results[user].map { $0.id != wanted.id || $0.phase == .pending } ?? true
+        var kept: [ClusterSpec.Restore] = []
+        for (user, wanted) in rewindSources().sorted(by: { $0.key < $1.key }) {
+            let attempt = results[user].flatMap { $0.id == wanted.id ? $0 : nil }
+            guard attempt?.phase ?? .pending == .pending else { continue }
+            var undo = ClusterSpec.Restore()
+            undo.backup = attempt?.safetyBackup
+            kept += undo.backup == nil ? [wanted] : [wanted, undo]
         }
-        return pending.sorted { $0.key < $1.key }.map(\.value)
+        return kept
     }
 
     /// Each user's last attempt, by the user's name.

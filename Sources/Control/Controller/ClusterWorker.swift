@@ -213,6 +213,8 @@ package actor ClusterWorker {
         seen.outOfReach = spec.readError
         seen.backupRequests = spec.backupRequests.map(\.metadata.name)
         seen.users = spec.users
+        seen.users.claimed = userState?.claimed ?? []
+        seen.upkeepNotes = executor.storage.upkeepNotes
         seen.replacement = commands.replacement
         if let request = spec.replacementRequest {
             // A request that was refused must not be granted later, when the user has moved on.

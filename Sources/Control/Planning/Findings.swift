@@ -29,7 +29,8 @@ package struct Findings {
         add(Note(weight, reason, message, member: member))
     }
 
-    mutating func noteRejection(_ seen: Observation) {
+    mutating func noteUnappliedSpec(_ seen: Observation) {
+        for note in seen.upkeepNotes { add(note) }
         guard let rejected = seen.rejected else { return }
         let message = "spec rejected, the last accepted spec stays in effect: \(rejected)"
         note(.unmet, .specRejected, message)

@@ -81,6 +81,8 @@ package struct Note: Hashable, Sendable {
     package var message: String
     /// Empty if the note is about the cluster as a whole.
     package var member: String
+    /// It will not end by itself, so the cluster is `Stalled`, as with any `unmet` note.
+    var needsUser = false
 
     package init(_ weight: Weight, _ reason: Reason, _ message: String, member: String = "") {
         self.weight = weight

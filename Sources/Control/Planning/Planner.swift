@@ -86,7 +86,7 @@ package struct Planner {
     }
 
     private func choose(_ cluster: ClusterView, _ findings: inout Findings) -> Plan {
-        findings.noteRejection(cluster.seen)
+        findings.noteUnappliedSpec(cluster.seen)
         for rule in rules {
             for proposal in rule(cluster, &findings) {
                 switch DisruptionBudget(cluster, findings).verdict(on: proposal) {

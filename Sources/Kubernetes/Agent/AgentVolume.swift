@@ -16,7 +16,7 @@ struct AgentVolume: Sendable {
     let member: String
 
     var files: MemberDirectory { directory.member(member) }
-    private var disk: any Disk { directory.disk }
+    var disk: any Disk { directory.disk }
 
     // MARK: - Sentinel
 

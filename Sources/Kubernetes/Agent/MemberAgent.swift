@@ -28,6 +28,8 @@ package final class MemberAgent: Sendable {
         var isNameResolved = false
         /// The latest process was started with certificates.
         var servesTLS = false
+        /// `memoryKills` when the latest process was started.
+        var earlierMemoryKills: Int?
     }
 
     /// How long operators must be silent before the agent restarts its member unasked.
@@ -172,7 +174,7 @@ package final class MemberAgent: Sendable {
 
     /// Must precede a start, which rotates the log that explains an exit.
     func collectExits() async {
-        for exit in await runtime.takeExits(of: identity.member) {
+        for exit in await runtime.takeExits(of: identity.member).map(blamingMemoryLimit) {
             logger.info("the member \(exit.cause)")
             state.withLock { state in
                 state.exits = Array(state.exits.suffix(Self.keptExits - 1))
@@ -183,6 +185,26 @@ package final class MemberAgent: Sendable {
         }
     }
 
+    /// On cgroup v1 the kernel kills only the member, so the kubelet reports nothing.
+    private func blamingMemoryLimit(_ exit: MemberExit) -> MemberExit {
+        guard exit.cause == .signal(9), let before = state.withLock({ $0.earlierMemoryKills }),
+            let now = memoryKills, now > before
+        else { return exit }
+        let advice =
+            "killed at its container's memory limit; raise spec.pod.resources.limits.memory"
+        let cause = ExitCause.outOfMemory(advice)
+        return MemberExit(cause: cause, at: exit.at, ranFor: exit.ranFor, witnessed: exit.witnessed)
+    }
+
+    /// How many processes of this container the kernel has killed for memory; nil if unknown.
+    private var memoryKills: Int? {
+        ["memory.events", "memory/memory.oom_control"].lazy.compactMap { [volume] file -> Int? in
+            let bytes = try? volume.disk.read("/sys/fs/cgroup/\(file)", maxSize: 4 << 10)
+            let words = String(decoding: bytes ?? [], as: UTF8.self).split { $0.isWhitespace }
+            return words.drop { $0 != "oom_kill" }.dropFirst().first.flatMap { Int($0) }
+        }.first
+    }
+
     // MARK: - Starting and stopping
 
     /// The caller holds `ledger`.
@@ -190,11 +212,13 @@ package final class MemberAgent: Sendable {
         let files = volume.files
         var command = identity.listeningOnWildcard(arguments)
         command += ["--data-dir=\(files.data)", "--initial-cluster-state=\(initial.rawValue)"]
+        let kills = memoryKills
         let id = try processes.start(binary, command, data: files.data, log: files.log)
         let servesTLS = arguments.contains { $0.hasPrefix("--cert-file=") }
         state.withLock { state in
             state.lastCause = nil
             state.servesTLS = servesTLS
+            state.earlierMemoryKills = kills
         }
         logger.info("started the member as process \(id)")
         return "process \(id)"

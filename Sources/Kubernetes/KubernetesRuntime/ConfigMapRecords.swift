@@ -243,6 +243,16 @@ package final class ConfigMapRecords: Records {
         } catch {
             throw unusable(error.reason)
         }
+        if record.cluster.name == name.name, record.cluster.namespace != name.namespace {
+            throw OperatorError(
+                .state,
+                "this cluster was copied from namespace \(record.cluster.namespace), and its "
+                    + "members' names and certificates cannot move",
+                at: location,
+                remedy: "restore it into that namespace; or delete the copied objects, and clone "
+                    + "the cluster with spec.restore.from.cluster: \(record.cluster)"
+            )
+        }
         guard record.cluster == name else { throw unusable("it belongs to \(record.cluster)") }
         if let flaw = record.flaw { throw unusable(flaw) }
         record.latchDefaults()
@@ -320,7 +330,9 @@ package final class ConfigMapRecords: Records {
     }
 
     package func saveBackupRequests(_ requests: [EtcdBackup]) async throws(OperatorError) {
-        for request in requests { try await request.publishStatus(to: api) }
+        for request in requests {
+            try await request.publishWithConditions(to: api, at: clocks.wallNow())
+        }
     }
 
     package func appendEvent(_ event: Event) async throws(OperatorError) {

@@ -27,6 +27,8 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     let identity = Mutex(OperatorIdentity())
     /// This operator's attempts to make safety backups, by restore.
     let saves = Mutex<[String: UnsavedData]>([:])
+    /// Why objects that the spec asks for are not in place, and since when on the monotonic clock.
+    private let unapplied = Mutex<(errors: [OperatorError], since: Duration)?>(nil)
     /// As the worker last passed it.
     let record = Mutex<ClusterRecord?>(nil)
 
@@ -71,13 +73,20 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         await routes.ensure(record)
         await shared.ensure(record, budget: evictions.budgetToEnsure(record))
         await maintainPasswords(record)
-        if record.accepted.spec.paused { return records.publisher.setPendingActions([]) }
+        if record.accepted.spec.paused {
+            noteUnapplied([])
+            return records.publisher.setPendingActions([])
+        }
+        var errors = [shared.failure, routes.failure].compactMap(\.self)
         do throws(OperatorError) {
             try await secrets.updateMetadata(of: record)
             try await records.updateJournalMetadata()
         } catch {
             context.warn("cannot update labels and annotations", error)
+            errors.append(error)
         }
+        // An adoption reports its own obstacles, and the old release still has its objects.
+        noteUnapplied(record.adoption?.isActive == true ? [] : errors)
         var outcome = await maintainObjects(of: record)
         if outcome.applied.contains(where: { $0.createsClaim(for: record.workPodName) }) {
             outcome = await maintainObjects(of: record)
@@ -88,6 +97,33 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         for error in await updateCopies(of: record) {
             context.warn("cannot update a member's copy of the cluster record", error)
         }
+    }
+
+    private func noteUnapplied(_ errors: [OperatorError]) {
+        let now = context.clocks.monotonicNow()
+        unapplied.withLock { $0 = errors.isEmpty ? nil : (errors, $0?.since ?? now) }
+    }
+
+    /// A name that is taken needs a person. Any other error counts once it has lasted.
+    package var upkeepNotes: [Note] {
+        guard let (errors, since) = unapplied.withLock({ $0 }) else { return growth.notes }
+        let hasLasted = context.clocks.monotonicNow() - since >= .seconds(30)
+        return growth.notes
+            + errors.filter { hasLasted || $0.code == .foreign }.map {
+                Note($0.code == .foreign ? .unmet : .degraded, .objectNotApplied, $0.description)
+            }
+    }
+
+    /// Adds to the refusal of a PVC by a quota what the trash takes of it.
+    private func described(_ failure: OperatorError?, in record: ClusterRecord) -> String? {
+        guard let text = failure?.description, text.contains("exceeded quota"),
+            text.lowercased().contains("persistentvolumeclaims")
+        else { return failure?.description }
+        let trashed = reader.cachedClaims(of: record).count { $0.isTrashed && !$0.isTerminating }
+        guard trashed > 0 else { return text }
+        let selector = "\(MetadataKey.cluster)=\(record.name),\(MetadataKey.trash)=true"
+        return "\(text); the trash holds \(counted(trashed, "PVC")): raise the quota, or if their "
+            + "data is not needed, run `kubectl delete pvc -n \(namespace) -l \(selector)`"
     }
 
     /// Reads, plans and applies once. A failure becomes the reason why its Pod is unreachable.
@@ -113,11 +149,12 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         failures.merge(outcome.failures) { first, _ in first }
         let failure = failures.removeValue(forKey: record.workPodName) ?? blocker ?? workFailure
         await work.noteUpkeep(outcome.applied, failure: failure, of: record)
-        for (name, error) in failures where error.description != agents[name].upkeepFailure {
+        for (name, error) in failures
+        where described(error, in: record) != agents[name].upkeepFailure {
             context.warn("cannot maintain the Pod or PVC of \(name)", error)
         }
         for name in wanted {
-            let message = (failures[name] ?? blocker)?.description
+            let message = described(failures[name] ?? blocker, in: record)
             agents.update(name) { $0.upkeepFailure = message }
         }
         return outcome

@@ -64,7 +64,9 @@ package struct CustomResourceDefinition<Kind: Resource> {
                 "kind": .map(["type": "string"]),
                 "metadata": metadata,
                 "spec": group(spec),
-                "status": status(FieldPath(["status"])),
+                // Helm and Flux take an object without a status for ready.
+                "status": status(FieldPath(["status"]))
+                    .adding(["default": .map(["observedGeneration": FieldTree(.integer(-1))])]),
             ])
         ])
     }

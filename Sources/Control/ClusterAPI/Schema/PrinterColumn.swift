@@ -3,14 +3,15 @@
 package struct PrinterColumn: Sendable {
     let name: String
     let type: String
-    package let path: FieldPath
+    /// JSONPath, without the leading dot. It may have a filter.
+    package let path: String
     /// Shown with `-o wide` only.
     let isWide: Bool
 
     init(_ name: String, _ type: String, _ path: String, isWide: Bool = false) {
         self.name = name
         self.type = type
-        self.path = FieldPath(parsing: path)
+        self.path = path
         self.isWide = isWide
     }
 

@@ -25,6 +25,11 @@ package struct EtcdBackup: Resource {
         package var revision: Int64?
         /// Bytes that it takes in the store.
         package var size: Int64?
+        /// Set while it cannot be taken, for a cause that may need a person.
+        package var reason: String?
+        /// These two are set on Kubernetes, for tools that wait for the backup.
+        package var observedGeneration: Int64?
+        package var conditions: [Condition]?
 
         package init(_ phase: Phase, message: String? = nil) {
             self.phase = phase
@@ -89,5 +94,13 @@ extension EtcdBackup {
         .time("time", "Time at which the backup started."),
         .integer("revision", "Last revision included in the backup."),
         .integer("size", "Size of the backup in the store, in bytes."),
+        .text("reason", "Set while the backup cannot be taken."),
+        .integer("observedGeneration", "Generation that this describes."),
+        .list(
+            "conditions",
+            key: "type",
+            EtcdCluster.conditionStatus,
+            "Ready, and Stalled while there is a reason."
+        ),
     ]
 }

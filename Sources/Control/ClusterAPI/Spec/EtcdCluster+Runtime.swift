@@ -69,7 +69,7 @@ extension EtcdCluster {
             machineOnly("spec.network.basePort", "remove it, and connect to port 2379")
         }
         for (path, advice) in securityFilePaths { machineOnly(path, advice) }
-        refusals += reservedMetadata + reservedVariables
+        refusals += reservedMetadata + reservedVariables + reservedSecrets
         if let image = spec.image { refusals += FieldRefusal.invalidImage(image, at: "spec.image") }
         for (path, advice) in backupFilePaths { machineOnly(path, advice) }
         // No other cluster's store or Secrets are ever used.
@@ -78,6 +78,23 @@ extension EtcdCluster {
             refusals.append(FieldRefusal("spec.restore.from.cluster", message))
         }
         return refusals
+    }
+
+    /// The operator writes these Secrets, so none can hold the user's certificates.
+    private var reservedSecrets: [FieldRefusal] {
+        guard spec.tls.mode == .provided else { return [] }
+        let own = ["client", "agent"].map { "\(metadata.name)-\($0)" }
+        return spec.tls.provided.sources.flatMap { path, source in
+            [("secretName", source.secretName), ("caSecretName", source.caSecretName)]
+                .compactMap { field, name -> FieldRefusal? in
+                    guard let name, own.contains(name) else { return nil }
+                    let message = "the operator needs the name \(name) for a Secret of its own; "
+                    return FieldRefusal(
+                        "\(path).\(field)",
+                        message + "rename your Secret, or the cluster"
+                    )
+                }
+        }
     }
 
     private var reservedMetadata: [FieldRefusal] {

@@ -95,9 +95,12 @@ extension EtcdCluster {
     /// The warning for members that listen beyond loopback; nil if all clients need TLS or a login.
     func plaintextWarning(reaching place: String) -> String? {
         guard spec.tls.servesPlaintext, spec.auth.enabled != true else { return nil }
-        return "without TLS and authentication, any client that can reach \(place) can read and "
-            + "modify all data; \(plaintextRemedy)"
+        return "\(Self.openAccessWarning) \(place) can read and modify all data; \(plaintextRemedy)"
     }
+
+    /// How that warning begins.
+    package static let openAccessWarning =
+        "without TLS and authentication, any client that can reach"
 
     private var plaintextRemedy: String {
         spec.tls.isEnabled

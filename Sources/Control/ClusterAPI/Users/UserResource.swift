@@ -16,6 +16,8 @@ package struct UserResource: Resource {
         /// A new value replaces a generated password.
         package var rotatePassword: String?
         package var secretName: String?
+        package var secretLabels: [String: String] = [:]
+        package var secretAnnotations: [String: String] = [:]
         package var softLimit: Quantity?
         /// Only its ID, backup, time and revision are ever set.
         package var restore: ClusterSpec.Restore?
@@ -54,12 +56,25 @@ package struct UserResource: Resource {
             ? [
                 ("spec.password.secretKeyRef", spec.password.secretKeyRef != nil, "use file"),
                 ("spec.secretName", spec.secretName != nil, "remove it"),
+                ("spec.secretLabels", !spec.secretLabels.isEmpty, "remove it"),
+                ("spec.secretAnnotations", !spec.secretAnnotations.isEmpty, "remove it"),
             ] : [("spec.password.file", spec.password.file != nil, "use secretKeyRef")]
         let place = runtime == .machine ? "one machine" : "Kubernetes"
-        return unusable.filter(\.isSet).map { field in
-            let message = "does not apply on \(place); \(field.advice)"
-            return SpecProblem(severity: .error, path: field.path, message: message, mark: nil)
+        let metadata = [
+            "spec.secretLabels": spec.secretLabels.keys,
+            "spec.secretAnnotations": spec.secretAnnotations.keys,
+        ]
+        let reserved = metadata.sorted { $0.key < $1.key }.compactMap { path, keys in
+            keys.sorted().first { $0.hasPrefix("\(Self.group)/") }.map { key in
+                let message = "\(key) is reserved for the operator; remove it"
+                return SpecProblem(severity: .error, path: path, message: message, mark: nil)
+            }
         }
+        return reserved
+            + unusable.filter(\.isSet).map { field in
+                let message = "does not apply on \(place); \(field.advice)"
+                return SpecProblem(severity: .error, path: field.path, message: message, mark: nil)
+            }
     }
 }
 
@@ -156,6 +171,18 @@ extension UserResource {
             optional: \.spec.secretName,
             .objectName,
             "Secret to write the credentials to. Defaults to <metadata.name>-etcd. Kubernetes only."
+        ),
+        .dictionary(
+            "spec.secretLabels",
+            \.spec.secretLabels,
+            values: .labelValue,
+            "Labels of the Secret, besides the cluster's commonLabels. Kubernetes only."
+        ),
+        .dictionary(
+            "spec.secretAnnotations",
+            \.spec.secretAnnotations,
+            values: .any,
+            "Annotations of the Secret, besides the cluster's commonAnnotations. Kubernetes only."
         ),
         .quantity(
             "spec.softLimit",

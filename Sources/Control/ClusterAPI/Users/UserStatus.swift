@@ -38,28 +38,35 @@ package struct UserStatus: Hashable, Sendable, Codable {
         _ isReady: Bool,
         reason: String,
         _ message: String,
+        isStalled: Bool = false,
         at now: Timestamp
     ) {
-        let status: Condition.Status = isReady ? .true : .false
-        conditions = [
-            Condition(
-                type: .ready,
+        func condition(_ type: Condition.Kind, _ status: Condition.Status) -> Condition {
+            let same = conditions.first { $0.type == type && $0.status == status }
+            return Condition(
+                type: type,
                 status: status,
                 reason: reason,
                 message: message,
-                lastTransitionTime: ready.flatMap {
-                    $0.status == status ? $0.lastTransitionTime : nil
-                } ?? now,
+                lastTransitionTime: same?.lastTransitionTime ?? now,
                 observedGeneration: observedGeneration
             )
-        ]
+        }
+        let stalled = isStalled ? [condition(.stalled, .true)] : []
+        let ready = condition(.ready, isReady ? .true : .false)
+        conditions = [ready] + stalled
     }
 
     static let fields = StatusField.status(userFields, "Observed state of the user.")
 
     private static let userFields: [StatusField] = [
         .integer("observedGeneration", "Generation that this describes."),
-        .list("conditions", key: "type", EtcdCluster.conditionStatus, "The condition Ready."),
+        .list(
+            "conditions",
+            key: "type",
+            EtcdCluster.conditionStatus,
+            "Ready, and Stalled while only a person can help."
+        ),
         .text("secretName", "Secret that holds the credentials."),
         .object("usage", usageFields, "Current keys that the user may write."),
         .object("restore", rewindFields, "The latest rewind."),

@@ -33,6 +33,8 @@ final class BackupScheduler {
     private var fetchesWithoutResult = 0
     private var deltaLogStarted = Duration.zero
     private var deltaLogBackoff = Duration.seconds(1)
+    /// The rewind that failed last, and how long it waits.
+    private var failedRewind: (order: RewindOrder, backoff: Duration)?
 
     init(cluster: ClusterName, backups: (any BackupReader)?, fleet: Fleet) {
         self.cluster = cluster
@@ -55,6 +57,9 @@ final class BackupScheduler {
         }
         var admitted: [BackgroundJob] = []
         for job in jobs where !running.contains(job.kind) {
+            if case .rewind(let order) = job, order != failedRewind?.order ?? order {
+                (failedRewind, notBefore[job.kind]) = (nil, nil)
+            }
             if let time = notBefore[job.kind], now < time { continue }
             guard fleet.begin(job.kind, of: cluster, at: now) else { continue }
             running.insert(job.kind)
@@ -123,7 +128,16 @@ final class BackupScheduler {
             }
             return failure(.standbyBehind, error, backoff: .seconds(5))
         case .rewind(let order):
-            if let error { return failure(.rewindFailed, error, backoff: .seconds(20)) }
+            if let error {
+                // Each attempt downloads a backup, and takes a snapshot.
+                let backoff = min(
+                    failedRewind.map { $0.backoff * 2 } ?? .seconds(20),
+                    .seconds(300)
+                )
+                failedRewind = (order, backoff)
+                return failure(.rewindFailed, error, backoff: backoff)
+            }
+            failedRewind = nil
             let message = "rewind \(order.restore.id) of user \(order.user) is done"
             return Completion(events: [(.normal, .rewound, message)])
         case .drill:

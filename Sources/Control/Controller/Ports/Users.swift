@@ -28,6 +28,8 @@ package struct UserCredentials: Hashable, Sendable, Codable, CustomReflectable {
     package var files: [String: String] = [:]
     /// The `spec.rotatePassword` that the password was generated for.
     package var rotation: String?
+    /// True if they must be saved even if nothing in them changes, as when their Secret is renamed.
+    package var needsSaving: Bool?
 
     package init(files: [String: String] = [:], rotation: String? = nil) {
         self.files = files

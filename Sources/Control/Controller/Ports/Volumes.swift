@@ -74,6 +74,9 @@ package protocol ClusterStorage: Sendable {
     /// observation. It stops no serving voter, and deletes no member's data.
     func maintain(_ record: ClusterRecord) async
 
+    /// What the last `maintain` could not put in place, apart from the members themselves.
+    var upkeepNotes: [Note] { get }
+
     /// The uids of deleted clusters that had this one's name; nil if there are none. Throws if
     /// there is data of one that is not known to be deleted (safety rule 11).
     func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]?
@@ -192,4 +195,8 @@ package protocol SeedBuilder: Sendable {
 
     /// Deletes the operator's copies of the snapshot that a finished recovery may have fetched.
     func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError)
+}
+
+extension ClusterStorage {
+    package var upkeepNotes: [Note] { [] }
 }

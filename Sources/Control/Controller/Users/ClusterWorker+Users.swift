@@ -8,6 +8,7 @@ struct UserState {
     struct Inputs: Equatable {
         let users: [UserResource]
         let isComplete: Bool
+        let withdrawn: Set<String>
         let clusterID: String
         let isEnabled: Bool?
         let certificates: CertificateObservation?
@@ -26,6 +27,8 @@ struct UserState {
     var statuses: [String: UserStatus] = [:]
     /// `UserReconciler.inherited` after that pass.
     var inherited: [String] = []
+    /// `UserReconciler.claimed` after that pass.
+    var claimed: Set<String> = []
     var isMeasuring = false
     /// What each user's last measurement covered, and when the next is due.
     var measured: [String: (permissions: [Permission], nextAt: Duration)] = [:]
@@ -69,6 +72,7 @@ extension ClusterWorker {
         let inputs = UserState.Inputs(
             users: seen.users.all.map(\.withoutStatus),
             isComplete: seen.users.isComplete,
+            withdrawn: seen.users.withdrawn,
             clusterID: record.clusterID,
             isEnabled: seen.auth?.isEnabled,
             certificates: seen.certificates,
@@ -95,6 +99,7 @@ extension ClusterWorker {
         userState?.unjournaled += finished.entries
         let hasNewWarning = userState?.inherited != finished.inherited
         userState?.inherited = finished.inherited
+        userState?.claimed = finished.claimed
         let isIdle = inputs.users.isEmpty && finished.inherited.isEmpty
         let idle: Duration = isIdle ? .seconds(86_400) : Self.passInterval
         let delay: Duration = reconciler.isUnfinished ? .seconds(3) : idle
@@ -196,7 +201,10 @@ extension ClusterWorker {
             let result = state.results[name].flatMap { $0.spec == user.spec ? $0 : nil }
             // A standby's result says how far the credentials are.
             let blocker: UserReconciler.Problem? = isStandby && result != nil ? nil : obstacle
-            if let problem = user.refusal ?? blocker {
+            let edit = seen.users.invalidEdits[name].map { error -> UserReconciler.Problem in
+                (.specRejected, "spec rejected, the last accepted spec stays in effect: \(error)")
+            }
+            if let problem = user.refusal ?? edit ?? blocker {
                 status.update(for: user, problem, at: seen.now.wall)
             } else if let result {
                 status.update(for: user, result.problem, at: seen.now.wall)
@@ -284,6 +292,7 @@ extension UserStatus {
             if restore.phase == .failed { problem = (.rewindFailed, message) }
         }
         let (reason, message) = problem ?? (.asSpecified, "")
-        setReady(problem == nil, reason: reason.rawValue, message, at: now)
+        let isStalled = [.specRejected, .userConflict, .rewindFailed].contains(reason)
+        setReady(problem == nil, reason: reason.rawValue, message, isStalled: isStalled, at: now)
     }
 }

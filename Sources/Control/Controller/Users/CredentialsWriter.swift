@@ -1,50 +1,77 @@
 import ClusterAPI
 import Planning
 
-/// Brings one user's stored credentials up to date.
+/// Brings one user's stored credentials up to date. A part that fails keeps its stored value, and
+/// holds back no other.
 struct CredentialsWriter: Sendable {
+    struct Outcome {
+        /// Nil unless the declared password is stored, so that etcd never has one that is lost.
+        var password: String?
+        var failures: [String] = []
+    }
+
     let store: any UserStore
     let certificates: (any Certificates)?
 
-    /// Returns the password once it is stored, so that etcd never has one that is lost.
-    ///
     /// - Parameter withCertificate: False leaves out the certificate in the user's name.
     func update(
         _ user: UserResource,
         in record: ClusterRecord,
         withCertificate: Bool = true,
         at now: Timestamp
-    ) async throws(OperatorError) -> String {
-        let held = try await store.credentials(of: user)
-        // After a change of `spec.username`, the old user's password must not open the new one.
+    ) async -> Outcome {
+        var outcome = Outcome()
+        let held: UserCredentials?
+        do throws(OperatorError) {
+            held = try await store.credentials(of: user)
+        } catch {
+            return Outcome(failures: ["cannot read the credentials: \(error)"])
+        }
+        // After a change of `spec.username`, the old user's files must not open the new one.
         let isSameUser = (held?.files["username"] ?? user.name) == user.name
+        let kept = isSameUser ? held?.files ?? [:] : [:]
         var wanted = UserCredentials(rotation: user.spec.rotatePassword ?? held?.rotation)
         if record.usesTLS, let certificates {
-            wanted.files = try await certificates.files(
-                for: user.name,
-                held: held?.files ?? [:],
-                in: record,
-                at: now
-            )
+            do throws(OperatorError) {
+                wanted.files = try await certificates.files(
+                    for: user.name,
+                    held: held?.files ?? [:],
+                    in: record,
+                    at: now
+                )
+            } catch {
+                wanted.files = kept
+                outcome.failures.append("cannot issue the certificates: \(error)")
+            }
             if !withCertificate { (wanted.files["tls.crt"], wanted.files["tls.key"]) = (nil, nil) }
         }
-        let password: String
-        if user.spec.password != .init() {
-            password = try Account.password(
-                in: try await store.password(of: user),
-                field: "spec.password"
-            )
-        } else if let kept = held?.files["password"], !kept.isEmpty, isSameUser,
-            held?.rotation == wanted.rotation
-        {
-            password = kept
-        } else {
-            password = Account.newPassword()
+        do throws(OperatorError) {
+            let generated = held?.rotation == wanted.rotation ? kept["password"] : nil
+            outcome.password = try await password(of: user, generated: generated)
+        } catch {
+            outcome.failures.append("cannot read the password: \(error)")
         }
+        // Pods would start with credentials that lack a part.
+        if kept.isEmpty, !outcome.failures.isEmpty { return Outcome(failures: outcome.failures) }
         wanted.files["username"] = user.name
-        wanted.files["password"] = password
+        wanted.files["password"] = outcome.password ?? kept["password"]
         wanted.files["endpoints"] = store.endpoints(of: record).joined(separator: ",")
-        if wanted != held { try await store.save(wanted, of: user) }
-        return password
+        do throws(OperatorError) {
+            if wanted != held { try await store.save(wanted, of: user) }
+        } catch {
+            if outcome.password != kept["password"] { outcome.password = nil }
+            outcome.failures.append("cannot save the credentials: \(error)")
+        }
+        return outcome
+    }
+
+    private func password(of user: UserResource, generated: String?)
+        async throws(OperatorError) -> String
+    {
+        if user.spec.password != .init() {
+            let text = try await store.password(of: user)
+            return try Account.password(in: text, field: "spec.password")
+        }
+        return generated.flatMap { $0.isEmpty ? nil : $0 } ?? Account.newPassword()
     }
 }

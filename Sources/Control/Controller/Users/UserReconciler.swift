@@ -42,6 +42,8 @@ struct UserReconciler: Sendable {
     private let clocks: Clocks
     private var baseline: (value: Baseline, at: Duration)?
     private var checked: [String: Checked] = [:]
+    /// The same for the permissions alone, which are applied first.
+    private var checkedAccess: [String: [Permission]] = [:]
     /// The passwords that were set while no login could confirm them.
     private var assumed: [String: String] = [:]
     /// The users that were declared in the last pass, and those that have vanished since.
@@ -52,6 +54,8 @@ struct UserReconciler: Sendable {
     private(set) var problems: [String: Problem] = [:]
     /// The undeclared users that came with a promotion, and so are not deleted. Sorted.
     private(set) var inherited: [String] = []
+    /// The declared users that are not an administrator's, for the record to remember.
+    private(set) var claimed: Set<String> = []
     /// For events; the caller empties it.
     var messages: [String] = []
     /// One for each user that was changed; the caller empties it.
@@ -71,16 +75,24 @@ struct UserReconciler: Sendable {
         let isEnabled = seen.auth?.isEnabled == true
         do throws(MemberError) {
             try await renewBaseline(seen, record, isEnabled: isEnabled, at: url)
+        } catch {
+            return fail(seen.users, error)
+        }
+        do throws(MemberError) {
             try await sweep(seen.users, record, at: url)
         } catch {
-            // A cluster without declared users may well deny the operator this.
-            isUnfinished = !vanishedAt.isEmpty || error.kind != .refused
-            for user in seen.users.valid { problems[user.name] = (.stepFailed, error.description) }
-            return
+            fail(seen.users, error)
         }
         for user in seen.users.valid {
-            problems[user.name] = await reconcile(user, record, isEnabled: isEnabled, at: url)
+            let problem = await reconcile(user, record, isEnabled: isEnabled, at: url)
+            problems[user.name] = problem ?? problems[user.name]
         }
+    }
+
+    private mutating func fail(_ users: DeclaredUsers, _ error: MemberError) {
+        // A cluster without declared users may well deny the operator this.
+        isUnfinished = !vanishedAt.isEmpty || error.kind != .refused
+        for user in users.valid { problems[user.name] = (.stepFailed, error.description) }
     }
 
     /// Writes a standby's credentials ahead of its promotion, without a request to etcd. Every
@@ -92,12 +104,11 @@ struct UserReconciler: Sendable {
             let message = await writeInAdvance(user, record)
             problems[user.name] = (reason: Reason.notServing, message: message)
         }
-        guard users.isComplete else { return }
-        for name in dueForDeletion {
+        for name in dueForDeletion where users.isSurelyUndeclared(name) {
             await removeCredentials(of: name)
             vanishedAt[name] = nil
         }
-        if vanishedAt.values.contains(where: { $0 != nil }) { isUnfinished = true }
+        if awaitsDeletion(users) { isUnfinished = true }
     }
 
     /// Returns the message for the user's status.
@@ -107,12 +118,12 @@ struct UserReconciler: Sendable {
         if let conflict = UserObservation().conflict(over: user.name) { return conflict }
         // Any other name may be an administrator's, whose certificate would grant root.
         let isManaged = record.sourceManages(user: user.name)
-        do throws(OperatorError) {
-            let now = clocks.wallNow()
-            _ = try await writer.update(user, in: record, withCertificate: isManaged, at: now)
-        } catch {
+        let now = clocks.wallNow()
+        let written = await writer.update(user, in: record, withCertificate: isManaged, at: now)
+        guard written.failures.isEmpty else {
             isUnfinished = true
-            return "cannot write the credentials ahead of the standby's promotion: \(error)"
+            return "the credentials are not ready for the standby's promotion: "
+                + written.failures.joined(separator: "; ")
         }
         let ready = "the credentials are ready, and take effect with the standby's promotion"
         if isManaged || record.tlsSpec?.mode != .auto { return ready }
@@ -125,6 +136,10 @@ struct UserReconciler: Sendable {
         let now = clocks.monotonicNow()
         let vanished: [String: Duration] = vanishedAt.compactMapValues { $0 }
         return vanished.filter { now - $0.value >= Self.deletionDelay }.keys.sorted()
+    }
+
+    private func awaitsDeletion(_ users: DeclaredUsers) -> Bool {
+        vanishedAt.contains { $0.value != nil && users.isSurelyUndeclared($0.key) }
     }
 
     private mutating func removeCredentials(of name: String) async {
@@ -141,6 +156,7 @@ struct UserReconciler: Sendable {
         for user in users.all { vanishedAt[user.name] = .some(nil) }
         let declared = Set(users.all.map(\.name))
         inherited.removeAll { declared.contains($0) }
+        claimed.formIntersection(declared)
         if vanishedAt.values.contains(where: { $0 != nil }) { hasSwept = false }
     }
 
@@ -164,7 +180,7 @@ struct UserReconciler: Sendable {
             return
         }
         if baseline?.value.clusterID != record.clusterID { assumed = [:] }
-        (baseline, checked, hasSwept) = ((current, now), [:], false)
+        (baseline, checked, checkedAccess, hasSwept) = ((current, now), [:], [:], false)
     }
 
     /// Deletes the operator's users that nothing declares, unless they came with a promotion.
@@ -173,11 +189,12 @@ struct UserReconciler: Sendable {
         _ record: ClusterRecord,
         at url: String
     ) async throws(MemberError) {
-        guard users.isComplete, !hasSwept else { return }
-        let due = dueForDeletion
+        guard users.isComplete || awaitsDeletion(users), !hasSwept else { return }
+        let due = dueForDeletion.filter(users.isSurelyUndeclared)
         let kept = Set(vanishedAt.keys).subtracting(due)
         var spared: [String] = []
-        for name in try await ports.requests.managedUsers(at: url) where !kept.contains(name) {
+        for name in try await ports.requests.managedUsers(at: url)
+        where !kept.contains(name) && users.isSurelyUndeclared(name) {
             let found = try await ports.requests.observe(user: name, password: nil, at: url)
             guard record.mayDelete(user: name) else {
                 // The role outlasts a user that was deleted with etcdctl.
@@ -190,10 +207,13 @@ struct UserReconciler: Sendable {
             messages.append("deleted user \(name), which is not declared; its keys are kept")
             await removeCredentials(of: name)
         }
-        inherited = spared.sorted()
-        for name in due { (vanishedAt[name], checked[name], assumed[name]) = (nil, nil, nil) }
-        hasSwept = kept.count == Set(users.all.map(\.name)).count
-        isUnfinished = !hasSwept
+        if users.isComplete { inherited = spared.sorted() }
+        for name in due {
+            (vanishedAt[name], assumed[name]) = (nil, nil)
+            (checked[name], checkedAccess[name]) = (nil, nil)
+        }
+        isUnfinished = awaitsDeletion(users)
+        hasSwept = users.isComplete && !isUnfinished
     }
 
     private mutating func reconcile(
@@ -202,32 +222,53 @@ struct UserReconciler: Sendable {
         isEnabled: Bool,
         at url: String
     ) async -> Problem? {
-        do {
-            // Check first: a certificate with an administrator's name would grant root.
-            if checked[user.name] == nil {
-                let found = try await ports.requests.observe(
-                    user: user.name,
-                    password: nil,
-                    at: url
-                )
-                if let conflict = found.conflict(over: user.name) {
-                    return (.userConflict, conflict)
-                }
-            }
-            let password = try await writer.update(user, in: record, at: clocks.wallNow())
-            let wanted = Checked(permissions: user.spec.permissions, password: password)
-            if checked[user.name] != wanted {
-                try await apply(user, password: password, isEnabled: isEnabled, at: url)
-                checked[user.name] = wanted
+        var failures: [String] = []
+        let isManaged = claimed.contains(user.name) || record.users?[user.name]?.isManaged == true
+        do throws(MemberError) {
+            if let conflict = try await applyAccess(of: user, isManaged: isManaged, at: url) {
+                return (.userConflict, conflict)
             }
         } catch {
+            failures.append("cannot apply the permissions: \(error)")
+        }
+        // A certificate with an administrator's name would grant root.
+        if isManaged || claimed.contains(user.name) {
+            let written = await writer.update(user, in: record, at: clocks.wallNow())
+            failures += written.failures
+            do throws(MemberError) {
+                if let password = written.password {
+                    try await apply(user, password: password, isEnabled: isEnabled, at: url)
+                }
+            } catch {
+                failures.append("cannot apply the password: \(error)")
+            }
+        }
+        guard failures.isEmpty else {
             isUnfinished = true
-            return (.stepFailed, "\(error)")
+            return (.stepFailed, failures.joined(separator: "; "))
         }
         guard isEnabled else {
             let message = "the permissions are not enforced; set the cluster's spec.auth.enabled"
             return (.authenticationDisabled, message)
         }
+        return nil
+    }
+
+    /// Makes an existing user's rights as declared. Returns why the name is not the operator's.
+    private mutating func applyAccess(
+        of user: UserResource,
+        isManaged: Bool,
+        at url: String
+    ) async throws(MemberError) -> String? {
+        let name = user.name
+        if checkedAccess[name] == user.spec.permissions, isManaged { return nil }
+        let found = try await ports.requests.observe(user: name, password: nil, at: url)
+        if let conflict = found.conflict(over: name, isManaged: isManaged) { return conflict }
+        claimed.insert(name)
+        let changes = found.accessChanges(toward: user)
+        try await perform(changes, .update, Account(name: name, password: ""), at: url)
+        checkedAccess[name] = user.spec.permissions
+        if !changes.isEmpty { messages.append("updated user \(name) as declared") }
         return nil
     }
 
@@ -238,18 +279,21 @@ struct UserReconciler: Sendable {
         at url: String
     ) async throws(MemberError) {
         let name = user.name
+        let wanted = Checked(permissions: user.spec.permissions, password: password)
+        if checked[name] == wanted { return }
         let login = isEnabled ? password : nil
         var found = try await ports.requests.observe(user: name, password: login, at: url)
         if !isEnabled, assumed[name] == password { found.password = .accepted }
         let changes = found.changes(toward: user)
         let account = Account(name: name, password: password)
         try await perform(changes, found.roles == nil ? .create : .update, account, at: url)
-        assumed[name] = password
-        if changes.isEmpty { return }
-        messages.append("\(found.roles == nil ? "created" : "updated") user \(name) as declared")
+        (assumed[name], checked[name]) = (password, wanted)
+        let message = "\(found.roles == nil ? "created" : "updated") user \(name) as declared"
+        if !changes.isEmpty, messages.last != message { messages.append(message) }
     }
 
-    /// Sends one user's requests until one fails, and lists those that succeeded in one entry.
+    /// Sends one user's requests, and lists those that succeeded in one entry. After a refusal, it
+    /// goes on only with those that take access away.
     private mutating func perform(
         _ changes: [UserChange],
         _ operation: Operation,
@@ -259,13 +303,13 @@ struct UserReconciler: Sendable {
         if changes.isEmpty { return }
         var done: [String] = []
         var failure: MemberError?
-        do throws(MemberError) {
-            for change in changes {
+        for change in changes where failure == nil || failure?.kind == .refused && change.revokes {
+            do throws(MemberError) {
                 try await ports.requests.perform(change, on: account, at: url)
                 done.append(change.journalPhrase)
+            } catch {
+                failure = failure ?? error
             }
-        } catch {
-            failure = error
         }
         var entry = JournalEntry(
             time: clocks.wallNow(),
@@ -282,6 +326,13 @@ struct UserReconciler: Sendable {
 }
 
 extension UserChange {
+    fileprivate var revokes: Bool {
+        switch self {
+        case .revoke, .revokeRole: true
+        default: false
+        }
+    }
+
     fileprivate var journalPhrase: String {
         switch self {
         case .addRole: "role added"

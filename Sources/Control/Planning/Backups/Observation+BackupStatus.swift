@@ -3,15 +3,19 @@ package import ClusterAPI
 extension Observation {
     /// What became of the backups that were asked for by an `EtcdBackup`, by its name.
     package func backupRequestStatus(_ request: String) -> EtcdBackup.Status {
+        func pending(_ message: String?, hasFailed: Bool) -> EtcdBackup.Status {
+            var status = EtcdBackup.Status(.pending, message: message)
+            status.reason = hasFailed ? Reason.backupFailed.rawValue : nil
+            return status
+        }
         guard let backups else {
-            return .init(.pending, message: "cluster \(name) has no spec.backup.store")
+            let message = "cluster \(name) has no spec.backup.store"
+            return pending(message, hasFailed: !spec.backup.store.isThere)
         }
         guard let backup = backups.requested[request] else {
-            return .init(
-                .pending,
-                message: backupsAbsence?.message ?? backups.underWay ?? backups.failure
-                    ?? backupObstacle
-            )
+            let wait = backupsAbsence?.message ?? backups.underWay
+            let hasFailed = wait == nil && backups.failure != nil
+            return pending(wait ?? backups.failure ?? backupObstacle, hasFailed: hasFailed)
         }
         var status = EtcdBackup.Status(.taken)
         status.backup = backup.name

@@ -62,7 +62,11 @@ extension ClusterView {
             } else {
                 let reason: Reason =
                     absence.cause == .outOfMemory ? .outOfMemory : .memberUnreachable
-                findings.note(.degraded, reason, message, member: name)
+                var note = Note(.degraded, reason, message, member: name)
+                // With a quorum, a member on a blank volume is replaced.
+                note.needsUser =
+                    absence.needsUser == true || absence.cause == .blank && !voters.hasQuorum
+                findings.add(note)
             }
         case .intact, .empty, .damaged, .gone, .aside: return
         }

@@ -3,7 +3,7 @@ import ClusterAPI
 /// The plan for a cluster without a record. It is created only where no trace of an earlier one
 /// exists (safety rule 11, bootstrap once).
 func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
-    findings.noteRejection(seen)
+    findings.noteUnappliedSpec(seen)
     if seen.spec.paused { return .paused }
     if let rebuilt = seen.rebuilt {
         let why = "the cluster record is missing, and the members' copies agree on its contents"

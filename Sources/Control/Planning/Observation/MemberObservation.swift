@@ -124,6 +124,8 @@ package struct Absence: Hashable, Sendable, Codable {
         case unconfirmed
         /// A seed's Pod exceeds a quota or fits no node, but may fit once other Pods are gone.
         case noRoom
+        /// Its volume is empty, but may be the wrong one.
+        case blank
     }
 
     package var message: String
@@ -132,6 +134,8 @@ package struct Absence: Hashable, Sendable, Codable {
     /// True if the member has a place, but its programs cannot be installed there.
     package var blamesConfiguration: Bool?
     package var cause: Cause?
+    /// True if only a person can end it.
+    package var needsUser: Bool?
 
     package init(_ message: String, isTransient: Bool, cause: Cause? = nil) {
         self.cause = cause

@@ -89,6 +89,8 @@ package struct Observation: Hashable, Sendable {
     /// Nil if the cluster uses no TLS.
     package var certificates: CertificateObservation?
     package var users = DeclaredUsers()
+    /// What the spec asks for around the members, such as a Service, and is not in place.
+    package var upkeepNotes: [Note] = []
     /// Nil unless a StatefulSet is being adopted.
     package var adoption: AdoptionObservation?
     /// The step that is running in the background, across reconciles.

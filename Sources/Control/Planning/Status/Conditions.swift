@@ -93,7 +93,11 @@ extension ClusterStatus {
     private mutating func setOutlook(_ plan: Plan, isAtRest: Bool, at now: Timestamp) {
         guard let ready = condition(.ready) else { return }
         var stall: (reason: String, message: String)?
-        if let unmet = plan.notes.first(where: { $0.weight == .unmet }) {
+        let unmet = plan.notes.first { note in
+            note.weight == .unmet || note.needsUser
+                || note.weight == .degraded && note.reason == .outOfMemory
+        }
+        if let unmet {
             stall = (unmet.reason.rawValue, unmet.message)
         } else if let blocker = plan.blockedBy, blocker != .paused, ready.status != .true {
             stall = (blocker.rawValue, plan.reason)

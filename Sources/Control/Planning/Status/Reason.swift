@@ -158,6 +158,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case servingAgain = "ServingAgain"
     case slowDisk = "SlowDisk"
     case writesStalled = "WritesStalled"
+    case objectNotApplied = "ObjectNotApplied"
     case specAccepted = "SpecAccepted"
     case specRejected = "SpecRejected"
     case standbyBehind = "StandbyBehind"

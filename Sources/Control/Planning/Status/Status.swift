@@ -32,7 +32,7 @@ package func status(
     status.backup = seen.backupStatus
     status.restore = seen.restoreStatus
     status.restores = seen.restoreHistory
-    let warnings = seen.specWarnings + [StandbyView(seen)?.refusedRestore].compactMap(\.self)
+    let warnings = seen.warnings
     status.warnings = warnings.isEmpty ? nil : warnings
     status.judgeAuthentication(seen)
     status.auth = seen.authStatus

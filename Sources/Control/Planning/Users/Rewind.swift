@@ -5,20 +5,31 @@ package struct RewindOrder: Hashable, Sendable, Codable {
     package let user: String
     package let restore: ClusterSpec.Restore
     package let spans: [KeySpan]
+    /// It goes back to the safety backup of the user's last rewind, even if that had no keys.
+    package var isUndo: Bool?
 }
 
-/// What the record keeps of a declared user, so that no rewind runs twice.
+/// What the record keeps of a declared user, so that no rewind runs twice, and no restore makes
+/// the user an administrator.
 package struct UserRecord: Hashable, Sendable, Codable {
     /// The IDs of the rewinds that have ended.
     package private(set) var rewinds: [String] = []
     package private(set) var last: RewindStatus?
 
+    /// The operator has made the user its own, whatever roles etcd now has for it.
+    package fileprivate(set) var isManaged: Bool?
+    /// When its declaration was first missed.
+    fileprivate var vanished: Timestamp?
+
+    /// Longer than the wait before a user is deleted from etcd.
+    fileprivate static let lifeAfterVanishing = Duration.seconds(10)
+
     package init() {}
 
-    fileprivate func ending(_ rewind: RewindStatus) -> UserRecord {
-        var next = self
-        (next.rewinds, next.last) = (rewinds + [rewind.id], rewind)
-        return next
+    /// - Parameter isOwn: False for a result that this resource is not asking for.
+    fileprivate mutating func end(_ rewind: RewindStatus, isOwn: Bool) {
+        rewinds.append(rewind.id)
+        if isOwn { last = rewind }
     }
 }
 
@@ -27,24 +38,44 @@ extension Observation {
     func userFacts(in record: ClusterRecord) -> [Fact] {
         var facts: [Fact] = []
         for user in users.valid {
-            guard let known = record.users?[user.name] else {
+            let known = record.users?[user.name]
+            var entry = known ?? UserRecord()
+            entry.vanished = nil
+            if users.claimed.contains(user.name) { entry.isManaged = true }
+            if known == nil, let id = user.spec.restore?.id {
                 // Its manifest may come from Git, with a rewind that an earlier cluster has run.
                 let why = "this id was set before the cluster knew the user; set a new one"
-                let skipped = user.spec.restore.map { RewindStatus(id: $0.id, .skipped, why) }
-                facts.append(
-                    .user(name: user.name, skipped.map(UserRecord().ending) ?? UserRecord())
-                )
-                continue
+                entry.end(RewindStatus(id: id, .skipped, why), isOwn: true)
             }
-            guard let result = backups?.rewinds?[user.name], result.phase != .pending,
-                !known.rewinds.contains(result.id)
-            else { continue }
-            facts.append(.user(name: user.name, known.ending(result)))
+            // The results outlast a user that is deleted and declared again.
+            if let result = backups?.rewinds?[user.name], result.phase != .pending,
+                !entry.rewinds.contains(result.id)
+            {
+                entry.end(result, isOwn: result.id == user.spec.restore?.id)
+            }
+            if entry != known { facts.append(.user(name: user.name, entry)) }
         }
-        guard users.isComplete else { return facts }
-        let gone = Set((record.users ?? [:]).keys).subtracting(users.all.map(\.name))
-        return facts + gone.sorted().map { .user(name: $0, nil) }
+        for name in undeclaredUsers where users.isSurelyUndeclared(name) {
+            guard var entry = record.users?[name] else { continue }
+            if let since = entry.vanished {
+                let isOver = now.wall.since(since) >= UserRecord.lifeAfterVanishing
+                if isOver { facts.append(.user(name: name, nil)) }
+            } else {
+                entry.vanished = now.wall
+                facts.append(.user(name: name, entry))
+            }
+        }
+        return facts
     }
+
+    /// Those that only the record has. Sorted.
+    private var undeclaredUsers: [String] {
+        guard case .read(let record) = record else { return [] }
+        return Set((record.users ?? [:]).keys).subtracting(users.all.map(\.name)).sorted()
+    }
+
+    /// Those that are kept, because a declaration that cannot be read may be theirs.
+    var usersInDoubt: [String] { undeclaredUsers.filter { !users.isSurelyUndeclared($0) } }
 
     /// The user's rewind that has yet to end.
     private func pendingRewind(of user: UserResource) -> ClusterSpec.Restore? {
@@ -58,6 +89,10 @@ extension Observation {
         if !spec.backup.store.isThere { return "the cluster has no spec.backup.store" }
         let own = user.spec.writable.map(\.span)
         if own.isEmpty { return "the user may write no keys" }
+        let invalid = Set(users.all.map(\.name)).subtracting(users.valid.map(\.name))
+        if let name = invalid.union(usersInDoubt).min() {
+            return "user \(name) has no valid declaration, and may write some of the same keys"
+        }
         let sharer = users.valid.first { other in
             other.name != user.name
                 && other.spec.writable.contains { own.contains(where: $0.span.overlaps) }
@@ -72,15 +107,27 @@ extension Observation {
                 return nil
             }
             let spans = KeySpan.merging(user.spec.writable.map(\.span))
-            return RewindOrder(user: user.name, restore: restore, spans: spans)
+            var order = RewindOrder(user: user.name, restore: restore, spans: spans)
+            if let backup = restore.backup, backup == lastRewind(of: user)?.safetyBackup {
+                order.isUndo = true
+            }
+            return order
         }
         return due.first { backups?.rewinds?[$0.user]?.id != $0.restore.id } ?? due.first
     }
 
+    private func lastRewind(of user: UserResource) -> RewindStatus? {
+        guard case .read(let record) = record else { return nil }
+        return record.users?[user.name]?.last
+    }
+
     package func rewindStatus(of user: UserResource) -> RewindStatus? {
         guard let restore = pendingRewind(of: user) else {
-            guard case .read(let record) = record else { return nil }
-            return record.users?[user.name]?.last
+            let last = lastRewind(of: user)
+            guard let id = user.spec.restore?.id, id != last?.id,
+                case .read(let record) = record, record.users?[user.name] != nil
+            else { return last }
+            return RewindStatus(id: id, .skipped, "this id was used before; set a new one")
         }
         let attempt = backups?.rewinds?[user.name].flatMap { $0.id == restore.id ? $0 : nil }
         let message = rewindBlocker(of: user) ?? attempt?.message ?? "waiting to start"

@@ -4,8 +4,14 @@ package import ClusterAPI
 package struct DeclaredUsers: Hashable, Sendable {
     /// Sorted by username. Of those that share one, all but the first have a `rejection`.
     package var all: [UserResource] = []
-    /// False while some declarations may be unknown. No user is deleted then.
+    /// False while some declarations may be unknown.
     package var isComplete = false
+    /// The usernames whose declarations were seen to go, and are not among the unknown ones.
+    package var withdrawn: Set<String> = []
+    /// By resource name: why its latest text is not accepted. `all` has the last one that was.
+    package var invalidEdits: [String: String] = [:]
+    /// The usernames that the operator has found free, or taken over, since it started.
+    package var claimed: Set<String> = []
 
     package init() {}
 
@@ -27,6 +33,11 @@ package struct DeclaredUsers: Hashable, Sendable {
     }
 
     package var valid: [UserResource] { all.filter { $0.rejection == nil } }
+
+    /// Whether a username that is not in `all` certainly has no declaration.
+    package func isSurelyUndeclared(_ name: String) -> Bool {
+        isComplete || withdrawn.contains(name)
+    }
 }
 
 /// A permission as etcd has it.
@@ -48,8 +59,8 @@ package struct Grant: Hashable, Sendable {
 
 /// What etcd has under one user's name.
 ///
-/// The role's name marks the user as the operator's. Since that is in etcd itself, it also holds
-/// for a user that a restore has brought back.
+/// The role's name marks the user as the operator's, also after a restore has brought it back. A
+/// restore can remove the mark as well, so the record has another: `UserRecord.isManaged`.
 package struct UserObservation: Hashable, Sendable {
     package enum Password: Hashable, Sendable {
         case accepted
@@ -88,11 +99,12 @@ package enum UserChange: Hashable, Sendable {
 
 extension UserObservation {
     /// Why the operator must leave a user of this name alone; nil if it may manage it.
-    package func conflict(over name: String) -> String? {
+    package func conflict(over name: String, isManaged: Bool = false) -> String? {
         if name == "root" || name == "etcd-operator" {
             return "\(name) is one of the operator's own users; choose another name"
         }
-        guard let roles, roles.contains("root"), !roles.contains(Self.rolePrefix + name) else {
+        guard !isManaged, let roles, roles.contains("root"), !roles.contains(Self.rolePrefix + name)
+        else {
             return nil
         }
         return "a user \(name) with the root role exists already; revoke that role, or choose "
@@ -122,6 +134,13 @@ extension UserObservation {
         if !roles.contains(own) { changes.append(.grantRole) }
         changes += roles.filter { $0 != own }.map(UserChange.revokeRole)
         return changes + (password == .accepted ? [] : [.setPassword])
+    }
+
+    /// Those of the requests that need no password. None for a user that does not exist.
+    package func accessChanges(toward user: UserResource) -> [UserChange] {
+        var existing = self
+        existing.password = .accepted
+        return roles == nil ? [] : existing.changes(toward: user)
     }
 
     /// The requests for a user that is no longer declared. The role goes last, as it is the mark.

@@ -2,6 +2,7 @@ package import ClusterAPI
 import Controller
 package import KubernetesAPI
 import Logging
+import SystemClock
 
 extension APIResource {
     static let etcdBackups = APIResource(of: EtcdBackup.self)
@@ -13,8 +14,30 @@ extension EtcdBackup {
         self.init(
             metadata: Metadata(name: object.name, namespace: object.namespace, uid: object.uid)
         )
+        metadata.generation = object.generation
         spec.cluster = object["spec", "cluster"].stringValue ?? ""
         if object.backupPhase == Status.Phase.taken.rawValue { status = Status(.taken) }
+    }
+
+    /// Writes the status with the conditions that Helm, Flux and Argo CD wait for.
+    func publishWithConditions(to api: any APIServer, at now: Timestamp) async throws(OperatorError)
+    {
+        guard var status else { return }
+        // The conditions are those of an EtcdUser.
+        var model = UserStatus()
+        model.observedGeneration = metadata.generation
+        model.setReady(
+            status.phase == .taken,
+            reason: status.reason ?? status.phase.rawValue,
+            status.message ?? "",
+            isStalled: status.reason != nil,
+            at: now
+        )
+        status.conditions = model.conditions
+        status.observedGeneration = metadata.generation
+        var published = self
+        published.status = status
+        try await published.publishStatus(to: api)
     }
 
     /// Sorted by name.
@@ -38,7 +61,7 @@ func reportUnmatched(
         let message = "EtcdCluster \(request.cluster) does not exist"
         request.status = EtcdBackup.Status(.pending, message: message)
         do throws(OperatorError) {
-            try await request.publishStatus(to: api)
+            try await request.publishWithConditions(to: api, at: wallNow())
         } catch {
             logger.warning("cannot write an EtcdBackup's status", metadata: ["error": "\(error)"])
             return

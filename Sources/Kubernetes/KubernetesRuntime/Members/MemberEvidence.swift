@@ -72,7 +72,9 @@ package struct MemberEvidence: Sendable {
         } else if case .unreachable(let blank) = volume.state {
             // A running member was started on this very mount, so its volume has been wiped.
             let isGone = isRunning || isDeclaredLost
-            volume.state = isGone ? .gone : .unreachable(possiblyLost(blank.message))
+            var absence = possiblyLost(blank.message)
+            absence.cause = .blank
+            volume.state = isGone ? .gone : .unreachable(absence)
         } else if volume.state == .intact, isRunning, isClaimGoing {
             // The data ends with this Pod, so the member is replaced while the others have theirs.
             volume.state = .gone
@@ -144,7 +146,10 @@ package struct MemberEvidence: Sendable {
         if let upkeepFailure {
             // A Pod that still runs may have a running member.
             let cause: Absence.Cause? = pod?.container.isRunning == true ? nil : .podCannotRun
-            return Absence(upkeepFailure, isTransient: false, cause: cause)
+            var absence = Absence(upkeepFailure, isTransient: false, cause: cause)
+            // Unlike Pods, PVCs do not make room by themselves.
+            if claim == nil, upkeepFailure.contains("exceeded quota") { absence.needsUser = true }
+            return absence
         }
         if let pod { return absence(of: pod, at: now) }
         if isHibernating { return Absence("it is stopped and has no Pod", isTransient: true) }

@@ -35,7 +35,14 @@ extension PodRuntime {
                 name == seed || record.staying.contains(where: { $0.name == name })
             else { continue }
             let free = agents[name].evidence.report?.freeBytes
-            demands.append(.init(claim: claim, sizes: .members(of: record), need: need, free: free))
+            var demand = ClaimGrowth.Demand(
+                claim: claim,
+                sizes: .members(of: record),
+                need: need,
+                free: free
+            )
+            demand.isReplaceable = record.staying.count > 1
+            demands.append(demand)
         }
         if record.wantsWorkPod,
             let claim = WorkObjects(record, defaults: context.podDefaults).currentClaim(in: claims)

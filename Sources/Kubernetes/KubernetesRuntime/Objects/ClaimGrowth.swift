@@ -14,6 +14,8 @@ final class ClaimGrowth: Sendable {
         let need: Int64
         /// Nil if it is unknown.
         var free: Int64?
+        /// False for the only member of a cluster.
+        var isReplaceable = true
     }
 
     private struct Attempt {
@@ -30,11 +32,16 @@ final class ClaimGrowth: Sendable {
     /// By the PVC's name.
     private let attempts = Mutex<[String: Attempt]>([:])
 
+    private let failures = Mutex<[Note]>([])
+
     init(_ context: ClusterContext, applier: ObjectApplier, status: StatusPublisher) {
         self.context = context
         self.applier = applier
         self.status = status
     }
+
+    /// About the expansions that the storage driver has failed.
+    var notes: [Note] { failures.withLock { $0 } }
 
     /// Returns the expansions that have failed or are in progress, for `status.plan.objects`.
     func grow(_ demands: [Demand]) async -> [String] {
@@ -65,6 +72,7 @@ final class ClaimGrowth: Sendable {
             if let refusal = attempt.refusal { warnings.append(refusal) }
         }
         attempts.withLock { [current] in $0 = current }
+        failures.withLock { $0 = demands.compactMap(Self.failure) }
         status.setVolumeWarnings(warnings)
         return pending
     }
@@ -80,15 +88,30 @@ final class ClaimGrowth: Sendable {
             context.warn("cannot expand a PVC", error)
             return attempt
         }
-        let replacement =
-            claim.member.map { "run `kubectl etcd-operator replace \($0)`" }
-            ?? "take a backup, which uploads what only this PVC has, and then delete the PVC "
-            + "and the work Pod"
+
         attempt.refusal =
             "cannot expand PVC \(claim.name) to \(size): \(error.what); check the "
             + "namespace's quota and the StorageClass's allowVolumeExpansion, or "
-            + "\(replacement) to get a new volume of that size"
+            + Self.replacement(for: demand)
         return attempt
+    }
+
+    private static func failure(of demand: Demand) -> Note? {
+        guard let size = demand.claim.unfinishedExpansion, let cause = demand.claim.expansionError
+        else { return nil }
+        let message =
+            "cannot expand PVC \(demand.claim.name) to \(size): \(cause); mend that, or "
+            + replacement(for: demand)
+        return Note(.unmet, .expansionRefused, message)
+    }
+
+    private static func replacement(for demand: Demand) -> String {
+        let first = demand.isReplaceable ? "" : "scale to three members, and then "
+        let steps =
+            demand.claim.member.map { "\(first)run `kubectl etcd-operator replace \($0)`" }
+            ?? "take a backup, which uploads what only this PVC has, and then delete the PVC "
+            + "and the work Pod"
+        return "\(steps) to get a new volume of that size"
     }
 
     /// A warning if the volume is three quarters full and will not grow.
@@ -99,7 +122,7 @@ final class ClaimGrowth: Sendable {
         let remedy =
             demand.claim.unfinishedExpansion != nil
             ? "its expansion has not finished; see the PVC's events"
-            : "raise spec.storage.maxSize"
+            : "raise spec.storage.size, or spec.storage.maxSize to let it grow by itself"
         return "PVC \(demand.claim.name) is more than three quarters full; \(remedy)"
     }
 }

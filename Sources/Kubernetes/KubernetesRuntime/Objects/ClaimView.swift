@@ -15,6 +15,8 @@ package struct ClaimView: Hashable, Sendable {
     let storageClass: String?
     let requestedSize: Quantity?
     let capacity: Quantity?
+    /// Why the storage driver has failed to expand it, after Kubernetes accepted the request.
+    package let expansionError: String?
     let labels: [String: String]
     let annotations: [String: String]
     /// No such PVC exists: it stands for the emptyDir of a Pod.
@@ -46,6 +48,8 @@ package struct ClaimView: Hashable, Sendable {
         storageClass = claim["spec", "storageClassName"].stringValue
         requestedSize = Self.size(claim["spec", "resources", "requests", "storage"])
         capacity = Self.size(claim["status", "capacity", "storage"])
+        expansionError = ["ControllerResizeError", "NodeResizeError"].map(claim.condition)
+            .first { $0["status"] == "True" }.map { $0["message"].stringValue ?? "see its events" }
         isBound = phase == "Bound"
         isUnbound = claim["spec", "volumeName"].isNull && phase == "Pending"
         isLost = phase == "Lost"

@@ -10,8 +10,8 @@ package final class UserSecrets: UserStore {
     private let runtime: PodRuntime
     /// The last status that was written, by the EtcdUser's UID.
     private let written = Mutex<[String: UserStatus]>([:])
-    /// The name of the Secret that was last read or saved, by the EtcdUser's UID.
-    private let existing = Mutex<[String: String]>([:])
+    /// The Secret that was last read or saved, by the EtcdUser's UID.
+    private let existing = Mutex<[String: (name: String, credentials: UserCredentials)]>([:])
 
     package init(_ runtime: PodRuntime) {
         self.runtime = runtime
@@ -30,19 +30,49 @@ package final class UserSecrets: UserStore {
 
     package func credentials(of user: UserResource) async throws(OperatorError) -> UserCredentials?
     {
-        guard let secret = try await read(user) else { return nil }
-        existing.withLock { $0[user.metadata.uid] = user.secretName }
+        var secret = try await read(user.secretName, of: user)
+        let isInPlace = secret != nil
+        if secret == nil { secret = try await formerSecret(of: user) }
+        guard let secret else {
+            // A deleted Secret returns with the password that applications still have.
+            var last = existing.withLock { $0[user.metadata.uid]?.credentials }
+            last?.needsSaving = true
+            return last
+        }
         var files: [String: String] = [:]
         for key in secret["data"].fields.keys { files[key] = secret.secretText(key) }
-        return UserCredentials(files: files, rotation: secret.annotations[MetadataKey.rotation])
+        var held = UserCredentials(files: files, rotation: secret.annotations[MetadataKey.rotation])
+        existing.withLock { $0[user.metadata.uid] = (secret.name, held) }
+        let wanted = try labeled(secret, for: user)
+        if !isInPlace || wanted != secret { held.needsSaving = true }
+        return held
+    }
+
+    private func labeled(_ secret: Object, for user: UserResource) throws(OperatorError) -> Object {
+        var spec = try runtime.currentRecord().accepted.spec
+        spec.commonLabels.merge(user.spec.secretLabels) { _, own in own }
+        spec.commonAnnotations.merge(user.spec.secretAnnotations) { _, own in own }
+        var secret = secret
+        CommonMetadata(spec).apply(to: &secret)
+        return secret
+    }
+
+    /// The Secret from before a change of `spec.secretName`.
+    private func formerSecret(of user: UserResource) async throws(OperatorError) -> Object? {
+        let known = existing.withLock { $0[user.metadata.uid]?.name }
+        guard let name = known ?? user.status?.secretName, name != user.secretName else {
+            return nil
+        }
+        let secret = try await runtime.reader.read(.secrets, name, namespace: runtime.namespace)
+        return secret?.labels[MetadataKey.user] == user.metadata.name ? secret : nil
     }
 
     package func save(_ credentials: UserCredentials, of user: UserResource)
         async throws(OperatorError)
     {
-        let known = try await read(user)
-        var secret = known ?? Object.named(user.secretName, in: runtime.namespace)
-        CommonMetadata(try runtime.currentRecord().accepted.spec).apply(to: &secret)
+        let known = try await read(user.secretName, of: user)
+        let former = try await formerSecret(of: user)
+        var secret = try labeled(known ?? .named(user.secretName, in: runtime.namespace), for: user)
         secret["metadata", "labels", MetadataKey.user] = .string(user.metadata.name)
         secret["metadata", "annotations", MetadataKey.rotation] =
             credentials.rotation.map(Object.string) ?? .null
@@ -61,8 +91,16 @@ package final class UserSecrets: UserStore {
             } else {
                 try await runtime.context.api.update(.secrets, secret)
             }
+            // It would keep a password and certificates that no longer follow the user's.
+            guard let former else { return }
+            try await runtime.context.api.delete(
+                .secrets,
+                namespace: runtime.namespace,
+                name: former.name,
+                uid: former.uid
+            )
         }
-        existing.withLock { $0[user.metadata.uid] = user.secretName }
+        existing.withLock { $0[user.metadata.uid] = (user.secretName, credentials) }
     }
 
     /// Kubernetes deletes the Secret with its owner.
@@ -72,7 +110,7 @@ package final class UserSecrets: UserStore {
         let uids = Set(users.map(\.metadata.uid))
         written.withLock { all in all = all.filter { uids.contains($0.key) } }
         existing.withLock { all in all = all.filter { uids.contains($0.key) } }
-        let secretNames = existing.withLock { $0 }
+        let secretNames = existing.withLock { $0.mapValues(\.name) }
         for var user in users where user.status?.ready != nil {
             if let name = secretNames[user.metadata.uid] { user.status?.secretName = name }
             let (uid, status) = (user.metadata.uid, user.status)
@@ -83,8 +121,8 @@ package final class UserSecrets: UserStore {
     }
 
     /// Throws if the Secret is someone else's.
-    private func read(_ user: UserResource) async throws(OperatorError) -> Object? {
-        let name = user.secretName
+    private func read(_ name: String, of user: UserResource) async throws(OperatorError) -> Object?
+    {
         guard
             let secret = try await runtime.reader.read(.secrets, name, namespace: runtime.namespace)
         else { return nil }

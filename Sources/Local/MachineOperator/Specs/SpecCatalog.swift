@@ -2,6 +2,7 @@ package import ClusterAPI
 import DiskIO
 import Machine
 package import Planning
+import YAML
 
 /// What is declared now, from all that was read until now. Pure: files and time come in.
 ///
@@ -42,6 +43,10 @@ package struct SpecCatalog: Sendable {
     private var candidates: [String: Candidate] = [:]
     private var files: [String: SpecFile] = [:]
     private var texts: [String: [UInt8]] = [:]
+    /// By path: the users of the file's last text that was neither invalid nor empty.
+    private var acceptedUsers: [String: [UserResource]] = [:]
+    /// Those that a file has stopped declaring.
+    private var formerUsers: Set<UserResource> = []
     private var declared: [ClusterName: Declared] = [:]
     private var vanishedAt: [ClusterName: Duration] = [:]
     /// The last look, and the first of those that have followed each other since.
@@ -74,6 +79,7 @@ package struct SpecCatalog: Sendable {
         let backups: Set<EtcdBackup>
         let users: [UserResource]
         let knowsAllUsers: Bool
+        let withdrawnUsers: Set<UserResource>
         let problems: [String]
         let notes: [String]
         let missing: [ClusterName]
@@ -85,6 +91,7 @@ package struct SpecCatalog: Sendable {
             backups: Set(files.values.flatMap(\.backups)),
             users: allUsers,
             knowsAllUsers: knowsAllUsers,
+            withdrawnUsers: withdrawnUsers,
             problems: problems,
             notes: notes,
             missing: missingNames
@@ -97,14 +104,35 @@ package struct SpecCatalog: Sendable {
             .sorted { $0.metadata.name < $1.metadata.name }
     }
 
-    private var allUsers: [UserResource] { files.keys.sorted().flatMap { files[$0]?.users ?? [] } }
+    private var allUsers: [UserResource] {
+        acceptedUsers.sorted { $0.key < $1.key }.flatMap(\.value)
+    }
 
-    /// A file that is broken or out of reach may declare more.
+    /// The files that are invalid or empty, and so may mean to declare anything.
+    private var brokenFiles: [String] {
+        files.values.filter { file in
+            (!file.errors.isEmpty || texts[file.path] == [])
+                && !(file.isUnrelated && mayBeUnrelated(file.path))
+        }.map(\.path)
+    }
+
     private var knowsAllUsers: Bool {
-        let isBroken = files.values.contains {
-            !$0.errors.isEmpty && !($0.isUnrelated && mayBeUnrelated($0.path))
-        }
-        return !isBroken && !isSettling && closed.isEmpty && unreadable.isEmpty
+        brokenFiles.isEmpty && !isSettling && closed.isEmpty && unreadable.isEmpty
+    }
+
+    /// The former users that have not moved to a file which is broken, or still being read.
+    private var withdrawnUsers: Set<UserResource> {
+        guard !formerUsers.isEmpty else { return [] }
+        let doubtful = brokenFiles.compactMap { texts[$0] } + candidates.values.map(\.bytes)
+        let sources = doubtful.map { String(decoding: SourceText.utf8($0), as: UTF8.self) }
+        return formerUsers.filter { user in !sources.contains { $0.contains(user.name) } }
+    }
+
+    private mutating func accept(_ users: [UserResource]?, in path: String) {
+        formerUsers.formUnion(acceptedUsers[path] ?? [])
+        acceptedUsers[path] = users
+        let current = Set(allUsers.map { [$0.cluster.description, $0.name] })
+        formerUsers = formerUsers.filter { !current.contains([$0.cluster.description, $0.name]) }
     }
 
     /// Incomplete while the cluster's own declaration is missing, as its files may just be lost.
@@ -121,7 +149,17 @@ package struct SpecCatalog: Sendable {
             guard doubled.contains(user.metadata.clusterName) else { continue }
             own[name]?.rejection = "several files declare this user"
         }
-        return DeclaredUsers(Array(own.values), isComplete: isComplete)
+        var users = DeclaredUsers(Array(own.values), isComplete: isComplete)
+        if vanishedAt[cluster] == nil {
+            users.withdrawn = Set(withdrawnUsers.filter { $0.cluster == cluster }.map(\.name))
+        }
+        for path in brokenFiles {
+            let error = files[path]?.errors.first?.prefix { $0 != "\n" } ?? "\(path) is empty"
+            for user in acceptedUsers[path] ?? [] where user.cluster == cluster {
+                users.invalidEdits[user.metadata.name] = String(error)
+            }
+        }
+        return users
     }
 
     /// Takes one look at all files. A folder that could not be listed is named in `unreadable`;
@@ -150,6 +188,7 @@ package struct SpecCatalog: Sendable {
             candidates[path] = nil
             files[path] = nil
             texts[path] = nil
+            accept(nil, in: path)
         }
         var broken: [String] = []
         for (path, reading) in readings.sorted(by: { $0.key < $1.key }) {
@@ -191,7 +230,9 @@ package struct SpecCatalog: Sendable {
         }
         candidates[path] = nil
         texts[path] = bytes
-        files[path] = SpecFile(path: path, bytes: bytes)
+        let file = SpecFile(path: path, bytes: bytes)
+        files[path] = file
+        if file.errors.isEmpty, !bytes.isEmpty { accept(file.users, in: path) }
     }
 
     /// Who is declared, by which file, and what is wrong.
@@ -262,6 +303,7 @@ package struct SpecCatalog: Sendable {
     private func mayBeUnrelated(_ path: String) -> Bool {
         !SpecFile.isPrimary(path) && folders[path] == nil
             && !declared.values.contains { $0.file == path }
+            && acceptedUsers[path]?.isEmpty != false
     }
 
     /// The YAML file that a cluster runs from, while it may still declare the cluster. A copy such
@@ -357,6 +399,7 @@ package struct SpecCatalog: Sendable {
         guard let file = declared.removeValue(forKey: name)?.file else { return }
         texts[file] = nil
         files[file] = nil
+        accept(nil, in: file)
     }
 
     /// What is wrong with the text that would change a declared cluster; nil when nothing is.

@@ -79,7 +79,9 @@ struct ServedCluster {
     // MARK: - Reading
 
     func status() throws -> ClusterStatus? {
-        if object["status"].isNull { return nil }
+        // The CRD's default, until the operator has written one.
+        let isDefault = object["status", "observedGeneration"].intValue == -1
+        if object["status"].isNull || isDefault { return nil }
         do {
             return try JSON.decode(ClusterStatus.self, from: object["status"].json.utf8)
         } catch {

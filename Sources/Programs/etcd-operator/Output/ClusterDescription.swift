@@ -180,7 +180,9 @@ struct ClusterDescription {
         if let url = shown.spec.restore?.url {
             shown.spec.restore?.url = WebFile(url) { _ in }.place
         }
-        return layout.section("Spec", shown.tree["spec"]?.yaml ?? "")
+        // On Kubernetes, where no local operator watches, these fields hold unused defaults.
+        let fields = shown.tree["spec"]?.fields.filter { $0.key != "network" || watcher != nil }
+        return layout.section("Spec", FieldTree(.map(fields ?? [])).yaml)
     }
 
     private var happenings: String {

@@ -1,0 +1,25 @@
+import ClusterAPI
+
+extension Observation {
+    /// For `status.warnings`: those about the spec, corrected by how the cluster runs.
+    var warnings: [String] {
+        var warnings = specWarnings
+        if auth?.isEnabled == true, spec.auth.enabled == nil {
+            warnings.removeAll { $0.contains(EtcdCluster.openAccessWarning) }
+            if !spec.auth.hasCredentials {
+                warnings.append(
+                    "authentication is on, although the spec does not ask for it; set "
+                        + "spec.auth.enabled to true to keep it, or to false to turn it off"
+                )
+            }
+        }
+        if let refusal = StandbyView(self)?.refusedRestore { warnings.append(refusal) }
+        if !usersInDoubt.isEmpty {
+            warnings.append(
+                "users without a valid declaration keep their access while a spec file is invalid, "
+                    + "empty or missing: \(usersInDoubt.joined(separator: ", "))"
+            )
+        }
+        return warnings
+    }
+}

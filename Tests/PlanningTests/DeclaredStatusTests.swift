@@ -1,0 +1,87 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// What the record and the status keep of declarations that are not in effect.
+@Suite struct DeclaredStatusTests {
+    private var record: ClusterRecord
+    private var shop = UserResource(metadata: Metadata(name: "shop"))
+
+    init() {
+        var cluster = EtcdCluster(metadata: Metadata(name: "db"))
+        cluster.spec.replicas = 1
+        cluster.spec.backup.store.folder = "/backups"
+        let slot = ClusterRecord.Slot(member: "db-0", domain: "db-peers.shop.svc")
+        record = ClusterRecord(cluster: cluster, uid: "u", token: "t", slots: [slot], source: "")
+        record.activity = .serving
+        shop.spec.permissions = [Permission(.prefix("/shop/"), .readWrite)]
+    }
+
+    private func observe(_ users: [UserResource], at second: Int64 = 0) -> Observation {
+        var seen = DryRun(of: record, ledBy: "db-0", at: Timestamp(seconds: second)).seen
+        seen.users = DeclaredUsers(users, isComplete: true)
+        return seen
+    }
+
+    private mutating func remember(_ seen: Observation) {
+        record.apply(Fact.unrecorded(in: record, seen))
+    }
+
+    private mutating func ask(_ id: String) {
+        shop.spec.restore = ClusterSpec.Restore()
+        shop.spec.restore?.id = id
+        shop.spec.restore?.backup = "b"
+    }
+
+    private func status(_ seen: Observation) -> ClusterStatus {
+        Planning.status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+    }
+
+    @Test mutating func `a short absence forgets neither a rewind nor whose the user is`() {
+        ask("undo-1")
+        var seen = observe([shop])
+        seen.users.claimed = ["shop"]
+        remember(seen)
+        for second: Int64 in [1, 3] { remember(observe([], at: second)) }
+        remember(observe([shop], at: 4))
+        remember(observe([], at: 100))
+        #expect(record.users?["shop"]?.rewinds == ["undo-1"])
+        #expect(record.users?["shop"]?.isManaged == true)
+        remember(observe([], at: 110))
+        #expect(record.users == nil)
+    }
+
+    @Test mutating func `a new user does not report its namesake's rewind`() {
+        var seen = observe([shop])
+        seen.backups = BackupObservation(store: "/backups")
+        seen.backups?.rewinds = ["shop": RewindStatus(id: "undo-1", .done, "restored 3 keys")]
+        remember(seen)
+        #expect(observe([shop]).rewindStatus(of: shop) == nil)
+        ask("undo-1")
+        #expect(observe([shop]).rewindStatus(of: shop)?.phase == .skipped)
+    }
+
+    @Test mutating func `a user that is kept for a broken file is named in a warning`() {
+        remember(observe([shop]))
+        var seen = observe([])
+        seen.users.isComplete = false
+        #expect(status(seen).warnings?.last?.hasSuffix(": shop") == true)
+        seen.users.withdrawn = ["shop"]
+        #expect(status(seen).warnings == nil)
+    }
+
+    @Test func `an object that is not in place stalls the cluster`() {
+        var seen = observe([])
+        seen.upkeepNotes = [Note(.unmet, .objectNotApplied, "NetworkPolicy db exists")]
+        #expect(status(seen).condition(.ready)?.reason == "ObjectNotApplied")
+        #expect(status(seen).condition(.stalled)?.status == .true)
+    }
+
+    @Test func `a cluster that still has authentication is not called open`() {
+        var seen = observe([])
+        seen.specWarnings = ["spec.tls: \(EtcdCluster.openAccessWarning) the Pods"]
+        seen.auth = AuthObservation()
+        seen.auth?.isEnabled = true
+        #expect(status(seen).warnings?.map { $0.contains("spec.auth.enabled") } == [true])
+    }
+}
