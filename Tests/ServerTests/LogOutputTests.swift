@@ -2,15 +2,16 @@ import DiskIO
 import Glibc
 import Logging
 import Server
+import TestKit
 import Testing
 
 /// `--log-outputs` and log rotation.
 @Suite struct LogOutputTests {
-    private let directory: TemporaryDirectory
+    private let directory: ServerTests.TemporaryDirectory
     private let disk = FileDisk()
 
     init() throws {
-        directory = try TemporaryDirectory()
+        directory = try ServerTests.TemporaryDirectory()
     }
 
     private func outputs(_ arguments: [String]) throws -> [LogOutput] {
@@ -28,7 +29,7 @@ import Testing
         String(decoding: try disk.read("\(directory.path)/\(name)"), as: UTF8.self)
     }
 
-    @Test func `a pipe that nobody reads costs lines, and delays nobody`() throws {
+    @Test func `a full pipe drops lines without blocking the logger`() async throws {
         let path = "\(directory.path)/pipe"
         try #require(unsafe mkfifo(path, 0o600) == 0)
         let pipe = unsafe open(path, O_RDWR | O_NONBLOCK)
@@ -37,18 +38,22 @@ import Testing
             LineLogHandler(level: .info, asJSON: true, sink: sink)
         }
         for _ in 0..<100 { logger.info("\(String(repeating: "x", count: 100_000))") }
-        var (text, buffer) = ("", [UInt8](repeating: 0, count: 1 << 16))
-        while !text.contains("dropped log lines") {
-            let count = unsafe read(pipe, &buffer, buffer.count)
-            if count <= 0 { logger.info("next") }
-            let news = buffer.prefix(max(0, count)).filter { $0 != UInt8(ascii: "x") }
-            text += String(decoding: news, as: UTF8.self)
-            usleep(1_000)
+        // The next line that fits into the queue reports the dropped ones.
+        var (text, bytes, buffer) = ("", [UInt8](), [UInt8](repeating: 0, count: 1 << 16))
+        try await eventually("the dropped lines are reported", within: .seconds(60)) {
+            logger.info("next")
+            var readable = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
+            while unsafe poll(&readable, 1, 200) > 0 {
+                let count = unsafe read(pipe, &buffer, buffer.count)
+                bytes += buffer.prefix(max(0, count))
+            }
+            text = String(decoding: bytes.suffix(20_000), as: UTF8.self)
+            return text.contains(#""msg":"next""#)
         }
-        while unsafe read(pipe, &buffer, buffer.count) > 0 { usleep(10_000) }
         sink.flush()
         close(pipe)
-        #expect(text.contains(#""lines":"5"#) || text.contains(#""lines":"6"#))
+        let count = try #require(text.firstMatch(of: /"lines":"(\d+)"/)?.1)
+        #expect(try #require(Int(count)) >= 50)
     }
 
     @Test func `every file gets each line, appended, with its caller`() throws {
