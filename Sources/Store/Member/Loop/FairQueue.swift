@@ -22,7 +22,7 @@ package struct FairQueue<Owner: Hashable, Job> {
     private var items = Heap<Item>()
     /// Only those with a job in the queue.
     private var owners: [Owner: (jobs: Int, end: Double)] = [:]
-    /// The work that an owner who was always waiting would have got by now.
+    /// Virtual time: the service that a continuously queued owner has received.
     private var now = 0.0
     private var nextNumber = 0
 
@@ -47,7 +47,7 @@ package struct FairQueue<Owner: Hashable, Job> {
         return item.job
     }
 
-    /// Takes the newest job of the owner who has the most work waiting.
+    /// Removes the newest job of the owner with the largest backlog.
     package mutating func popLast() -> Job? {
         guard let item = items.popMax() else { return nil }
         owners[item.owner]?.end -= item.cost

@@ -117,7 +117,7 @@ final class WatchService {
         calls.loop.perform { self.catchUp() }
     }
 
-    /// Freeing a million events takes about half a second. It falls to whoever holds them last.
+    /// Keeps the last reference on another thread, so that freeing them does not block the loop.
     private static func freeElsewhereIfLarge(_ events: WatchEvents) {
         guard events.list.count > 50_000 else { return }
         DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(10)) {
