@@ -63,7 +63,10 @@ extension RunningMembers {
         @Test func `inspect reports authentication and the storage version`() async throws {
             try makeDatabase("plain.db")
             let plain = try await run("inspect", "plain.db", "-w", "json")
-            #expect(plain.output == #"{"authentication":"disabled","storageVersion":""}"# + "\n")
+            let users = #""authRevision":1,"declaredUsers":"""#
+            #expect(
+                plain.output == #"{"authentication":"disabled","storageVersion":"",\#(users)}\#n"#
+            )
             let backend = MemoryBackend()
             var batch = WriteBatch(number: 1)
             batch.writes = [

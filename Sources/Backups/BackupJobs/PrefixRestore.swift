@@ -247,7 +247,7 @@ package struct PrefixRestore {
             throw OperatorError(
                 .member,
                 "some keys were not restored: \(error)",
-                remedy: "run the command again to restore the rest"
+                remedy: "another attempt restores the rest"
             )
         }
     }

@@ -14,7 +14,7 @@ package struct RestoreJob: Sendable {
     private let state: StateDirectory
     let cluster: ClusterDirectory
     private let clocks: Clocks
-    private let tools: any RecoveryTools
+    let tools: any RecoveryTools
     private let programs: any ProgramStore
     let snapshots: any SnapshotTools
     private let stopOrphans: StopOrphans
@@ -128,7 +128,9 @@ package struct RestoreJob: Sendable {
         let name = "snapshot-\(prepared.tried.fileName).db"
         let path = "\(place.path)/\(name)"
         prepared.revision = try await write(source, to: path, record, &prepared)
-        try await checkEngine(canServe: path, prepared)
+        let traits = try await tools.traits(of: path)
+        try await checkEngine(canServe: traits, prepared)
+        prepared.users = traits.users
         prepared.snapshot = "restore/\(name)"
     }
 
@@ -210,10 +212,9 @@ package struct RestoreJob: Sendable {
 
     /// Refuses a snapshot that the engine would serve without authentication, or could not open.
     func checkEngine(
-        canServe path: String,
+        canServe traits: DatabaseTraits,
         _ prepared: PreparedRestore
     ) async throws(OperatorError) {
-        let traits = try await tools.traits(of: path)
         if traits.storageVersion?.line == "3.7" { try await checkSeedTool(for: prepared.source) }
         // The spec may have changed during the download.
         guard traits.isAuthEnabled || traits.needsRecentEngine, let record = try cluster.record()

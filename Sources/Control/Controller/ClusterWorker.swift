@@ -81,14 +81,7 @@ package actor ClusterWorker {
         self.background = background
         self.watchdog = watchdog
         self.statusWriter = statusWriter
-        userState = users.map { ports in
-            let reconciler = UserReconciler(
-                ports,
-                certificates: executor.certificates,
-                clocks: executor.clocks
-            )
-            return UserState(ports: ports, reconciler: reconciler)
-        }
+        userState = users.map { UserState(ports: $0, reconciler: UserReconciler($0, executor)) }
         backupScheduler = BackupScheduler(cluster: records.name, backups: backups, fleet: fleet)
         observer = ClusterObserver(
             runtime: executor.runtime,

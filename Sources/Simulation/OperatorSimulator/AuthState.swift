@@ -15,12 +15,24 @@ package struct AuthState: Hashable, Codable {
         let access: String
     }
 
+    /// All that decides what one user can do.
+    struct Access: Equatable {
+        /// Nil if there is no such user.
+        let user: User?
+        let permissions: Set<Permission>
+    }
+
     var isEnabled = false
     var revision: UInt64 = 1
     var users: [String: User] = [:]
     var roles: [String: [Permission]] = [:]
 
     func accepts(_ account: Account) -> Bool { users[account.name]?.password == account.password }
+
+    func access(of name: String) -> Access {
+        let held = (users[name]?.roles ?? []).flatMap { roles[$0] ?? [] }
+        return Access(user: users[name], permissions: Set(held))
+    }
 
     func isRoot(_ account: Account) -> Bool {
         accepts(account) && users[account.name]?.roles.contains("root") == true

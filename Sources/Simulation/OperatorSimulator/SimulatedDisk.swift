@@ -32,7 +32,9 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
         if world.isFull, !frees {
             throw DiskError(.noSpace, operation, path, reason: "no space left on device")
         }
-        if world.isHidden(path) {
+        let refusesCredentials =
+            world.stage.now < world.site?.credentialsFailUntil ?? 0 && path.contains(".credentials")
+        if world.isHidden(path) || refusesCredentials {
             throw DiskError(.permissionDenied, operation, path, reason: "read-only file system")
         }
         let isLast = run.changesLeft == 0

@@ -83,6 +83,7 @@ extension SimulatedMembers: UserRequests {
         try await mutate(url, isAside: true) { leader throws(MemberError) in
             try world.changeUsers(on: leader) { state throws(MemberError) in
                 try state.apply(change, to: world.aliased(user))
+                world.site?.operatorChanges(user.name, change, to: state)
             }
         }
     }

@@ -92,7 +92,11 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
     /// A member's data directory is reported as having no traits.
     package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
         guard !path.hasSuffix("/data") else { return DatabaseTraits() }
-        return DatabaseTraits(isAuthEnabled: try read(path).story.auth.isEnabled)
+        let auth = try read(path).story.auth
+        var traits = DatabaseTraits(isAuthEnabled: auth.isEnabled)
+        let own = auth.users.filter { $0.value.roles.contains(UserObservation.rolePrefix + $0.key) }
+        traits.users = SnapshotUsers(declared: own.keys.sorted(), authRevision: auth.revision)
+        return traits
     }
 
     package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {

@@ -32,6 +32,8 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case keepsPermissions
     /// A restore turns authentication off.
     case opensRestoredData
+    /// A restore keeps every user of the backup.
+    case restoresOldUsers
     /// The status is not written any more once it says that the backups are healthy.
     case freezesStatus
 
@@ -39,6 +41,7 @@ package enum SiteBug: String, Sendable, CaseIterable {
         switch self {
         case .dropsLastChange, .opensRestoredData: [.totalLoss]
         case .keepsPermissions: [.users, .userDrift]
+        case .restoresOldUsers: [.users, .restore, .totalLoss]
         case .freezesStatus: [.storeOutage]
         }
     }

@@ -17,12 +17,40 @@ enum InspectCommand {
         let version = try InspectCommand.value(of: MetaKey.storageVersion, in: .meta, view)
         let authState = auth == [1] ? "enabled" : "disabled"
         let versionText = String(decoding: version, as: UTF8.self)
-        let row = OutputRow(values: [
+        var values = [
             OutputRow.Value("authentication", "authentication", text: authState),
             OutputRow.Value("storage version", "storageVersion", text: versionText),
-        ])
-        StandardStream.output.write(row.text(call.format))
+        ]
+        if call.format == .json { values += try InspectCommand.users(in: view) }
+        StandardStream.output.write(OutputRow(values: values).text(call.format))
         return .stopped
+    }
+
+    /// The users that the operator has made for EtcdUsers are known by their roles.
+    private static func users(in view: any BackendView) throws(Fatal) -> [OutputRow.Value] {
+        var rows: [Bucket: AuthStore.Rows] = [:]
+        for bucket in [Bucket.auth, .authUsers] {
+            do throws(BackendError) {
+                try view.scan(bucket, from: []) { key, value in
+                    let row = (key: [UInt8](copying: key), value: [UInt8](copying: value))
+                    rows[bucket, default: []].append(row)
+                    return true
+                }
+            } catch {
+                throw .backend(error)
+            }
+        }
+        let auth: AuthStore
+        do throws(KeyspaceError) {
+            auth = try AuthStore(rows: rows)
+        } catch {
+            throw Fatal(.configuration, "\(error)", remedy: "use another copy of the data")
+        }
+        let names = auth.names(withOwnRole: "etcd-operator.dev/").filter { !$0.contains(",") }
+        return [
+            OutputRow.Value("auth revision", "authRevision", Int64(clamping: auth.revision)),
+            OutputRow.Value("declared users", "declaredUsers", text: names.joined(separator: ",")),
+        ]
     }
 
     /// Empty if the bucket has no such key.

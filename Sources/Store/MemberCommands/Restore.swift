@@ -75,6 +75,14 @@ struct Restore {
             )
         }
         rewriting.clearsAuth = flags.isOn("clear-auth")
+        rewriting.deletedUsers = flags.value("delete-users").split(separator: ",").map(String.init)
+        if rewriting.deletedUsers.contains(AuthStore.root) {
+            throw Fatal(
+                .configuration,
+                "--delete-users names root, which authentication needs",
+                remedy: "use --set-root-users to change its password, or --clear-auth"
+            )
+        }
         if flags.isGiven("set-root-users") {
             guard !rewriting.disablesAuth else {
                 throw Fatal(

@@ -101,6 +101,7 @@ enum SnapshotCommands {
             "false",
             "Delete all users and roles, and disable authentication."
         ),
+        Flag("delete-users", .text, "", "Users to delete, separated by commas. Roles are kept."),
         Flag(
             "set-root-users",
             .text,

@@ -217,7 +217,7 @@ package struct StandbyJob: Sendable {
             }
         }
         try await past.complete(with: restore.replay(on: path)) { place.tell($0) }
-        try await restore.checkEngine(canServe: path, prepared)
+        try await restore.checkEngine(canServe: restore.tools.traits(of: path), prepared)
         prepared.standby?.isSnapshot = true
         var point = StandbyPoint(backup)
         if past.point.timeline != backup.timeline {

@@ -9,6 +9,8 @@ final class RebuildMemory: Sendable {
     let seed = Mutex<(build: SeedBuild, accounts: [Account])?>(nil)
     let staged = Mutex<StagedData?>(nil)
     let promotionAsked = Mutex<Timestamp?>(nil)
+    /// See `DeclaredUsers.unchangedSince`. An entry is removed before its user is changed.
+    let unchangedUsers = Mutex<[String: AuthPosition]>([:])
 
     func forgetSeed() { seed.withLock { $0 = nil } }
 
@@ -40,6 +42,7 @@ extension Executor {
     /// Adds what this operator remembers of a seed or a standby.
     package func observeRebuild(_ seen: inout Observation) async {
         seen.staged = memory.staged.withLock { $0 }
+        seen.users.unchangedSince = memory.unchangedUsers.withLock { $0 }
         let (isAsked, now) = (seen.spec.standby?.promote == true, seen.now.wall)
         seen.promotionAsked = memory.promotionAsked.withLock { time in
             time = isAsked ? min(time ?? now, now) : nil

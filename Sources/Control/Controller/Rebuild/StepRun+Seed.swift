@@ -24,13 +24,16 @@ extension StepRun {
             }
             let probed = seen.members.compactMap(\.probe.revision).max() ?? 0
             let reached = max(probed, await executor.highestReportedRevision(of: record))
-            let snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
+            var snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
+            let outdated = seen.outdatedUsers(in: restore)
+            if !outdated.isEmpty { snapshot.deletedUsers = outdated }
             let accounts = try await saveRootUsers()
             try await seedBuilder.seed(seed, from: snapshot, token: token, in: record)
             let revision = snapshot.revision + snapshot.bump
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
             let recipe = SeedRecipe(seed, token: token, in: record)
             build.contents = SeedBuild.Contents(recipe, like: model, revision: revision)
+            build.deletedUsers = outdated
             memory.seed.withLock { [build] in $0 = (build, accounts) }
             return .changed(from: restore.source, to: "\(name), at revision \(revision)")
         } catch {
@@ -70,12 +73,14 @@ extension StepRun {
     func buildSeed() async throws(OperatorError) -> Outcome {
         let reported = await executor.highestReportedRevision(of: record)
         guard let source = record.recovery?.source,
-            let snapshot = record.recovery?.seedSnapshot(reportedRevision: reported),
+            var snapshot = record.recovery?.seedSnapshot(reportedRevision: reported),
             let seed = record.successor(from: source)?.members.first
         else {
             let what = "the recovery has no snapshot to start from"
             throw OperatorError(.state, what, at: storage.location)
         }
+        let outdated = record.recovery?.restore.map(seen.outdatedUsers) ?? []
+        if !outdated.isEmpty { snapshot.deletedUsers = outdated }
         try await saveRootUsers()
         guard try await clearSeed(seed.name) else {
             return .notYet("a process from the previous attempt has not exited yet")

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Synchronization
 
 /// Makes a cluster's users as they are declared. It remembers what it has checked, because each
 /// request is a log entry and each login a bcrypt hash.
@@ -40,6 +41,7 @@ struct UserReconciler: Sendable {
     private let ports: UserPorts
     private let writer: CredentialsWriter
     private let clocks: Clocks
+    private let memory: RebuildMemory
     private var baseline: (value: Baseline, at: Duration)?
     private var checked: [String: Checked] = [:]
     /// The same for the permissions alone, which are applied first.
@@ -63,10 +65,11 @@ struct UserReconciler: Sendable {
     /// Something is left that needs no new input.
     private(set) var isUnfinished = false
 
-    init(_ ports: UserPorts, certificates: (any Certificates)?, clocks: Clocks) {
+    init(_ ports: UserPorts, _ executor: Executor) {
         self.ports = ports
-        self.clocks = clocks
-        writer = CredentialsWriter(store: ports.store, certificates: certificates)
+        clocks = executor.clocks
+        memory = executor.memory
+        writer = CredentialsWriter(store: ports.store, certificates: executor.certificates)
     }
 
     mutating func reconcile(_ seen: Observation, _ record: ClusterRecord, at url: String) async {
@@ -87,6 +90,26 @@ struct UserReconciler: Sendable {
             let problem = await reconcile(user, record, isEnabled: isEnabled, at: url)
             problems[user.name] = problem ?? problems[user.name]
         }
+        await noteUnchangedUsers(seen.users, record, at: url)
+    }
+
+    /// Remembers from which auth revision on a backup has each user as it is now.
+    private func noteUnchangedUsers(
+        _ users: DeclaredUsers,
+        _ record: ClusterRecord,
+        at url: String
+    ) async {
+        let known = memory.unchangedUsers.withLock { $0 }
+        let new = users.valid.map(\.name).filter { name in
+            checked[name] != nil && known[name]?.timeline != record.timeline
+                && [nil, .authenticationDisabled].contains(problems[name]?.reason)
+        }
+        // Without a revision, a restore creates these users again, which only takes time.
+        guard !new.isEmpty, let revision = try? await ports.requests.authRevision(at: url) else {
+            return
+        }
+        let position = AuthPosition(timeline: record.timeline, revision: revision)
+        memory.unchangedUsers.withLock { for name in new { $0[name] = position } }
     }
 
     private mutating func fail(_ users: DeclaredUsers, _ error: MemberError) {
@@ -301,6 +324,7 @@ struct UserReconciler: Sendable {
         at url: String
     ) async throws(MemberError) {
         if changes.isEmpty { return }
+        memory.unchangedUsers.withLock { $0[account.name] = nil }
         var done: [String] = []
         var failure: MemberError?
         for change in changes where failure == nil || failure?.kind == .refused && change.revokes {

@@ -12,6 +12,8 @@ package struct DeclaredUsers: Hashable, Sendable {
     package var invalidEdits: [String: String] = [:]
     /// The usernames that the operator has found free, or taken over, since it started.
     package var claimed: Set<String> = []
+    /// By username: since when this operator knows that it has not had to change the user.
+    package var unchangedSince: [String: AuthPosition] = [:]
 
     package init() {}
 
@@ -71,6 +73,7 @@ package struct UserObservation: Hashable, Sendable {
     }
 
     package static let rolePrefix = "etcd-operator.dev/"
+    static let reservedNames = ["root", "etcd-operator"]
 
     /// The user's roles; nil if there is no such user.
     package var roles: [String]?
@@ -100,7 +103,7 @@ package enum UserChange: Hashable, Sendable {
 extension UserObservation {
     /// Why the operator must leave a user of this name alone; nil if it may manage it.
     package func conflict(over name: String, isManaged: Bool = false) -> String? {
-        if name == "root" || name == "etcd-operator" {
+        if Self.reservedNames.contains(name) {
             return "\(name) is one of the operator's own users; choose another name"
         }
         guard !isManaged, let roles, roles.contains("root"), !roles.contains(Self.rolePrefix + name)

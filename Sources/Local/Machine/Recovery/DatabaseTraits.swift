@@ -9,6 +9,9 @@ package struct DatabaseTraits: Hashable, Sendable {
     /// Nil before etcd 3.6, which introduced it.
     package var storageVersion: EtcdVersion?
 
+    /// Nil if `etcd-member` is too old to say.
+    package var users: SnapshotUsers?
+
     package init(isAuthEnabled: Bool = false, storageVersion: EtcdVersion? = nil) {
         self.isAuthEnabled = isAuthEnabled
         self.storageVersion = storageVersion
@@ -69,6 +72,8 @@ extension DatabaseTraits {
     private struct Output: Decodable {
         let authentication: String
         let storageVersion: String
+        let authRevision: UInt64?
+        let declaredUsers: String?
     }
 
     /// Reads a snapshot file with the `etcd-member` beside this binary.
@@ -89,9 +94,14 @@ extension DatabaseTraits {
         else {
             throw OperatorError(.process, "`inspect` printed no result: \(text.suffix(300))")
         }
-        return DatabaseTraits(
+        var traits = DatabaseTraits(
             isAuthEnabled: output.authentication == "enabled",
             storageVersion: EtcdVersion(output.storageVersion)
         )
+        if let revision = output.authRevision, let names = output.declaredUsers {
+            let declared = names.split(separator: ",").map(String.init)
+            traits.users = SnapshotUsers(declared: declared, authRevision: revision)
+        }
+        return traits
     }
 }

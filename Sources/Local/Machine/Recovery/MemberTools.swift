@@ -143,6 +143,9 @@ package struct MemberTools: RecoveryTools {
         }
         if member.disablesAuth { arguments.append("--disable-auth") }
         if let file = member.rootUsersFile { arguments += ["--set-root-users", file] }
+        if let names = member.salvaged.deletedUsers {
+            arguments += ["--delete-users", names.joined(separator: ",")]
+        }
         if !member.salvaged.hasHash { arguments.append("--skip-hash-check") }
         _ = try await runner.run(programs.embeddedPath, arguments, log: member.log)
     }

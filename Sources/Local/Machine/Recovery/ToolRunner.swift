@@ -67,6 +67,8 @@ package struct ToolRunner: Sendable {
             )
         }
         defer { close(readEnd) }
+        // F_SETPIPE_SZ. If it is refused, the usual 64 KiB remain.
+        let capacity = max(64 << 10, Int(fcntl(readEnd, 1031, 1 << 20)))
         let process: ToolProcess
         do {
             defer { close(writeEnd) }
@@ -77,7 +79,7 @@ package struct ToolRunner: Sendable {
         guard await process.waitForEnd(atMost: limit) else {
             throw OperatorError(.process, "`\(command)` did not exit within \(limit.text)")
         }
-        var bytes = [UInt8](repeating: 0, count: 64 << 10)
+        var bytes = [UInt8](repeating: 0, count: capacity)
         let count = unsafe read(readEnd, &bytes, bytes.count)
         let text = String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
         let status = process.takeStatus()

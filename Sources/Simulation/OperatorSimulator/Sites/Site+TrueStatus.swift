@@ -8,7 +8,7 @@ extension Site {
         let text: String
         /// How long it may last, in seconds.
         let bound: Int
-
+        var checker = SiteChecker.status
     }
 
     func checkStatus() {
@@ -19,7 +19,7 @@ extension Site {
             let since = untrueSince[untruth.text] ?? stage.now
             untrueSince[untruth.text] = since
             guard stage.now - since > untruth.bound * 1_000_000 else { continue }
-            report(SiteChecker.status, "for \(untruth.bound)s, \(untruth.text)")
+            report(untruth.checker, "for \(untruth.bound)s, \(untruth.text)")
         }
     }
 
@@ -33,6 +33,7 @@ extension Site {
             found.append(Untruth(text: "the cluster was Ready without a quorum", bound: 30))
         }
         if status.condition(.backupHealthy)?.status == .true { found += backupUntruths }
+        found += excessAccess.map { Untruth(text: $0, bound: 90, checker: SiteChecker.access) }
         guard let leader else { return found }
         for user in userResources where user.status?.conditions.first?.status == .true {
             readyUsers.insert(user.name)

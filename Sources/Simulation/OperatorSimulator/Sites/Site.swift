@@ -44,6 +44,17 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var inheritedUsers: Set<String> = []
     var declaredUsers: Set<String> = []
     var readyUsers: Set<String> = []
+    /// Each user as the operator's last change left it, unless an administrator has been at it.
+    var appliedUsers: [String: AuthState.Access] = [:]
+    /// Each user's stored password, and the declaration that it was last seen with.
+    var seenPasswords: [String: (password: String, rotation: Int)] = [:]
+    /// The users whose files are invalid or empty for now.
+    var brokenUsers: Set<String> = []
+    var mendedAt = 0
+    /// Since when each declared user has been declared.
+    private(set) var declaredAt: [String: Int] = [:]
+    /// Until then, no user's credentials can be saved.
+    var credentialsFailUntil = 0
     var lastUsers = FileMemo<[UserResource]>()
 
     init(
@@ -87,7 +98,11 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         if spec.text != old?.text { machine.declare(spec.text) }
         for user in Set(spec.users.keys).union((old?.users ?? [:]).keys).sorted() {
             let text = spec.users[user]?.text(name: user)
-            if text != old?.users[user]?.text(name: user) { machine.declare(user: user, text) }
+            if text == old?.users[user]?.text(name: user) { continue }
+            if text == nil { seenPasswords[user] = nil }
+            if old?.users[user] == nil { declaredAt[user] = stage.now }
+            if brokenUsers.remove(user) != nil { mendedAt = stage.now }
+            machine.declare(user: user, text)
         }
     }
 
@@ -105,10 +120,14 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     ) throws(OperatorError) -> AuthState? {
         let data = snapshot.story
         seeds[clusterID] = data
-        guard member.disablesAuth || member.rootUsersFile != nil else { return nil }
+        let deleted = bug == .restoresOldUsers ? [] : member.salvaged.deletedUsers ?? []
         var state = data.auth
-        state.isEnabled = !member.disablesAuth && bug != .opensRestoredData
         state.revision += 1
+        for name in deleted { state.users[name] = nil }
+        guard member.disablesAuth || member.rootUsersFile != nil else {
+            return deleted.isEmpty ? nil : state
+        }
+        state.isEnabled = !member.disablesAuth && bug != .opensRestoredData
         if member.disablesAuth { return state }
         guard let users = try machine.directory?.passwords.users() else {
             throw OperatorError(.process, "the file of root users is missing")
@@ -145,6 +164,9 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         if let data = seeds[replica.clusterID] {
             origin = checkRebuilt(data)
             checkAuthentication(ofRebuilt: replica)
+            if origin == .store, machine.record?.restores?.last?.id != ClusterRecord.promotionID {
+                checkUsers(ofRestored: replica.story.auth)
+            }
         } else if timeline != nil || source != nil {
             report(SiteChecker.data, "an empty cluster took the place of one with data")
         }

@@ -38,6 +38,11 @@ extension SiteWorld {
         case .earlyLoss: site.isDoomed = true
         case .lostSegment: return primary.loseSegment(&generator)
         case .userDrift: return primary.changeUserByHand(&generator)
+        case .brokenUser: return primary.breakUserFile(&generator)
+        case .credentialsOutage:
+            let end = stage.now + generator.within(5...200) * 1_000_000
+            site.credentialsFailUntil = max(site.credentialsFailUntil, end)
+            machine.note(.fault, "no credentials can be saved until \(end / 1_000_000)s")
         default: return primary.edit(fault, &generator)
         }
         return true
@@ -165,12 +170,34 @@ extension Site {
         guard let leader, !spec.users.isEmpty else { return false }
         let user = Account(name: generator.pick(spec.users.keys.sorted()), password: "other")
         let everything = Grant(key: Array("/".utf8), rangeEnd: Array("0".utf8), access: .readWrite)
-        let change = generator.pick([UserChange.grant(everything), .deleteUser, .setPassword])
+        let change = generator.pick([UserChange.grant(everything), .deleteUser, .setPassword, nil])
+        // An administrator's own root user of that name would rightly be left alone.
+        let isOwn = machine.record?.users?[user.name]?.isManaged == true
+        guard change != nil || isOwn else { return false }
         machine.note(.fault, "an administrator changes user \(user.name)")
+        appliedUsers[user.name] = nil
         let result: Void? = try? machine.changeUsers(on: leader) { state throws(MemberError) in
+            guard let change else { return try state.apply(.grantRootRole(user: user.name)) }
             try state.apply(change, to: user)
         }
         return result != nil
+    }
+
+    /// The file has a typo or is empty for a while, or is missing for a moment.
+    fileprivate func breakUserFile(_ generator: inout Generator) -> Bool {
+        let name = generator.pick(SiteWorld.userNames)
+        guard let text = spec.users[name]?.text(name: name), brokenUsers.insert(name).inserted
+        else { return false }
+        let typos = [text.replacing("permissions", with: "permisions"), text + "  - [", "", nil]
+        let broken = generator.pick(typos)
+        machine.note(.fault, "the file of user \(name) breaks")
+        machine.declare(user: name, broken)
+        stage.plan(in: broken == nil ? 500_000 : generator.within(2...150) * 1_000_000) { [self] in
+            guard brokenUsers.remove(name) != nil else { return }
+            mendedAt = stage.now
+            machine.declare(user: name, spec.users[name]?.text(name: name))
+        }
+        return true
     }
 
     fileprivate func edit(_ fault: Fault, _ generator: inout Generator) -> Bool {

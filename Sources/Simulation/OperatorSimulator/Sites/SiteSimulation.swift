@@ -100,6 +100,7 @@ package final class SiteSimulation {
                 }
                 site.checkRewinds()
                 site.checkStatus()
+                site.checkPasswords()
                 site.machine.startOperator()
                 site.withdrawFailedRestore()
                 site.followAdvice()
@@ -171,6 +172,7 @@ extension Site {
         guard let record = machine.record, let status = machine.status,
             status.condition(.ready)?.status == .true, stage.now - editedAt > 20_000_000
         else { return "the cluster is not Ready" }
+        guard brokenUsers.isEmpty, stage.now > credentialsFailUntil else { return "a fault lasts" }
         if isStandby { return record.isStandby ? nil : "the standby was promoted unasked" }
         guard let leader, record.activity == .serving, record.rollout == nil,
             leader.roster.voters.count == spec.replicas

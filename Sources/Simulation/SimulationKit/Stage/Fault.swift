@@ -174,6 +174,10 @@ package enum Fault: String, CaseIterable, Sendable {
     case decryption
     /// The spec names the next or the previous minor version.
     case version
+    /// A user's file is invalid, empty or missing for a while.
+    case brokenUser
+    /// Saving users' credentials fails for a while.
+    case credentialsOutage
 
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })

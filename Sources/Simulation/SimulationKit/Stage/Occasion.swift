@@ -177,6 +177,8 @@ package enum Occasion: String, CaseIterable, Sendable {
     case promotionWarned
     /// A user that only the source had declared survived a promotion.
     case userKept
+    /// Restored data lacked a user that the operator had changed.
+    case outdatedUserLeftOut
 
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })

@@ -119,6 +119,19 @@ extension AuthStore {
         raiseRevision()
     }
 
+    /// The users that have a role whose name is the prefix and their own. Sorted.
+    package func names(withOwnRole prefix: String) -> [String] {
+        let names = users.sortedNames.filter { users[$0]?.hasRole(Data(prefix.utf8) + $0) == true }
+        return names.map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// Deletes a user, if it exists. Its roles stay.
+    package mutating func removeUser(_ name: String) {
+        guard user(name) != nil else { return }
+        setUser(Data(name.utf8), nil)
+        raiseRevision()
+    }
+
     /// Creates or updates a user with the root role, and enables authentication.
     package mutating func setRootUser(_ name: String, passwordHash: [UInt8]) {
         if role(Self.root) == nil {

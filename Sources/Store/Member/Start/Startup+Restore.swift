@@ -18,6 +18,7 @@ extension Startup {
         package var disablesAuth = false
         /// Deletes all users and roles, and disables authentication.
         package var clearsAuth = false
+        package var deletedUsers: [String] = []
         /// Created or updated after any clearing. If there is one, authentication is enabled.
         package var rootUsers: [RootUser] = []
 
@@ -124,7 +125,9 @@ extension Startup {
         _ rewriting: Rewriting,
         in backend: any Backend
     ) throws(StartError) -> [WriteBatch.Write] {
-        guard rewriting.clearsAuth || !rewriting.rootUsers.isEmpty else { return [] }
+        guard
+            rewriting.clearsAuth || !rewriting.rootUsers.isEmpty || !rewriting.deletedUsers.isEmpty
+        else { return [] }
         var found: [Bucket: AuthStore.Rows] = [:]
         for bucket in AuthStore.buckets { found[bucket] = try rows(of: bucket, in: backend) }
         var auth: AuthStore
@@ -134,6 +137,7 @@ extension Startup {
             throw .keyspace(error)
         }
         if rewriting.clearsAuth { auth.clear() }
+        for name in rewriting.deletedUsers { auth.removeUser(name) }
         for user in rewriting.rootUsers {
             auth.setRootUser(user.name, passwordHash: user.passwordHash)
         }

@@ -21,6 +21,8 @@ package struct SeedBuild: Hashable, Sendable {
     package var failures = 0
     /// Nil if it failed.
     package var contents: Contents?
+    /// The outdated users that the data lacks.
+    package var deletedUsers: [String] = []
     /// The data is still intact, and has the current passwords. Observed only during the switch.
     package var isUsable = false
 

@@ -65,6 +65,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     /// Where the data is from, and that timeline's ancestors; nil for a file or URL.
     @Shared package var parent: TimelineOrigin.Parent?
     package var ancestors: [TimelineID]?
+    /// Nil if an earlier release has fetched the snapshot.
+    @Shared package var users: SnapshotUsers?
     /// Why the fetch failed; nil if it succeeded.
     package var failure: String?
     /// True if it failed for lack of space on the disk that it fetches to.

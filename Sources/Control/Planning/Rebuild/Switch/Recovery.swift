@@ -99,6 +99,8 @@ package struct Recovery: Hashable, Sendable, Codable {
         package var bump: Int64
         /// When the snapshot was made; nil in records written before this field existed.
         package var at: Timestamp?
+        /// The users that a seed's data must not have; nil if there are none.
+        package var deletedUsers: [String]?
 
         package init(snapshot: String, hasHash: Bool, revision: Int64, bump: Int64) {
             self.snapshot = snapshot

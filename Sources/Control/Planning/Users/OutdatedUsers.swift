@@ -1,0 +1,43 @@
+package import ClusterAPI
+
+/// The operator's users in a snapshot.
+package struct SnapshotUsers: Hashable, Sendable, Codable {
+    /// Those that have the operator's role.
+    let declared: [String]
+    let authRevision: UInt64
+
+    package init(declared: [String], authRevision: UInt64) {
+        self.declared = declared
+        self.authRevision = authRevision
+    }
+}
+
+/// A moment in the history of a cluster's users and roles.
+package struct AuthPosition: Hashable, Sendable {
+    package let timeline: TimelineID
+    let revision: UInt64
+
+    package init(timeline: TimelineID, revision: UInt64) {
+        self.timeline = timeline
+        self.revision = revision
+    }
+}
+
+extension Observation {
+    /// The users to leave out of restored data, so that it brings back no access that was taken
+    /// away. Those that are declared are created again once the cluster serves. Sorted.
+    package func outdatedUsers(in restore: PreparedRestore) -> [String] {
+        guard case .read(let record) = record, let snapshot = restore.users else { return [] }
+        let withdrawn = Set(snapshot.declared).subtracting(users.all.map(\.name))
+            .filter { users.isSurelyUndeclared($0) && record.mayDelete(user: $0) }
+        // A user with an invalid declaration could not be created again.
+        let changed = users.valid.map(\.name).filter { name in
+            guard let since = users.unchangedSince[name] else {
+                return snapshot.declared.contains(name) || record.users?[name]?.isManaged == true
+            }
+            return since.timeline != restore.parent?.timeline
+                || since.revision > snapshot.authRevision
+        }
+        return withdrawn.union(changed).subtracting(UserObservation.reservedNames).sorted()
+    }
+}
