@@ -171,7 +171,10 @@ package struct StandbyJob: Sendable {
         if let outage = contents.outage { course.add(notice: outage.caveat) }
         try onDisk { () throws(DiskError) in try cluster.disk.removeAll(surveyPath) }
         if let point = order.staged, course.base == nil, course.origin == nil {
-            let log = contents.deltas.filter { $0.lineage == "\(point.timeline)" }
+            func logEnd(in listed: BackupSeries.Contents) -> Int64 {
+                listed.deltas.filter { $0.lineage == "\(point.timeline)" }.map(\.last).max() ?? 0
+            }
+            let storeEnds = contents.listings.map { (try? $0.get()).map(logEnd) ?? 0 }
             let survey = StandbySurvey(
                 time: order.asked,
                 generation: record.accepted.metadata.generation,
@@ -179,7 +182,8 @@ package struct StandbyJob: Sendable {
                 backup: point.backup,
                 timeline: point.timeline,
                 landmarks: landmarks,
-                logEnd: log.map(\.last).max() ?? 0,
+                logEnd: logEnd(in: contents),
+                storeEnds: storeEnds.count > 1 ? storeEnds : nil,
                 requiresEncryption: series.hasKey
                     && contents.backups.contains { $0.uid == point.uid && $0.keyID != nil },
                 warning: course.warning,

@@ -23,6 +23,9 @@ struct StandbySurvey: Codable {
     var landmarks: [String]
     /// The last revision that the timeline's log is known to have; 0 if it is empty.
     var logEnd: Int64
+    /// The same for each of two stores. The one that is behind may get a segment that begins before
+    /// the other's end.
+    var storeEnds: [Int64]?
     /// Unencrypted segments are not trusted.
     var requiresEncryption: Bool
     var warning: String?
@@ -69,22 +72,31 @@ struct StandbySurvey: Codable {
         _ order: StandbyOrder,
         _ series: BackupSeries
     ) throws(StoreError) -> ([DeltaObject], Bool) {
-        // The segment that follows a full backup may begin before that backup's revision.
-        let next = DeltaObject.prefix(startingAt: min(logEnd, point.revision) + 1)
         let isDue = nextListing.map { $0 <= order.asked } ?? true
         let folder = "\(series.folder)/\(timeline)"
         let began = host.clocks.monotonicNow()
-        let objects = try series.objects { store throws(StoreError) in
-            isDue
-                ? try store.list(folder, startingWith: "delta-", after: next)
-                : try store.list(folder, startingWith: next)
+        var found: [DeltaObject] = []
+        var stores = WriteSet(series)
+        try stores.write { copy, index throws(StoreError) in
+            // The segment that follows a full backup may begin before that backup's revision.
+            let end = storeEnds?.dropFirst(index).first ?? logEnd
+            let next = DeltaObject.prefix(startingAt: min(end, point.revision) + 1)
+            let objects =
+                isDue
+                ? try copy.store.list(folder, startingWith: "delta-", after: next)
+                : try copy.store.list(folder, startingWith: next)
+            let segments = objects.compactMap { DeltaObject(name: $0.name, size: $0.size) }
+            if storeEnds?.indices.contains(index) == true {
+                storeEnds?[index] = max(end, segments.map(\.last).max() ?? 0)
+            }
+            found += segments
         }
         let took = host.clocks.monotonicNow() - began
         if isDue {
             let pause = min(.seconds(120), took * 10)
             nextListing = took < .seconds(1) ? nil : order.asked.advanced(by: pause)
         }
-        return (objects.compactMap { DeltaObject(name: $0.name, size: $0.size) }, isDue)
+        return (found, isDue)
     }
 
     /// The names whose change calls for a survey: origins, and the manifests and marks of this
