@@ -189,8 +189,8 @@ let kubernetes: [Target] = [
     .target(
         name: "AdoptionPlan",
         dependencies: [
-            "ClusterAPI", "Controller", "KubernetesAPI", "KubernetesRuntime", "PKI", "Planning",
-            "YAML",
+            "CZlib", "ClusterAPI", "Controller", "KubernetesAPI", "KubernetesRuntime", "PKI",
+            "Planning", "YAML",
         ]
     ),
     .target(name: "AgentServer", dependencies: ["TLS", nioCore, nioPosix, nioHTTP1]),

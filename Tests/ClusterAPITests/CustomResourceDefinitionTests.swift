@@ -122,7 +122,7 @@ import YAML
             "minimum", "maximum", "pattern", "minLength", "maxLength", "maxProperties", "maxItems",
             "additionalProperties", "anyOf", "x-kubernetes-int-or-string",
             "x-kubernetes-validations", "x-kubernetes-list-type", "x-kubernetes-list-map-keys",
-            "x-kubernetes-preserve-unknown-fields",
+            "x-kubernetes-preserve-unknown-fields", "x-kubernetes-map-type",
         ]
         for field in node.fields { #expect(keywords.contains(field.key), "\(path): \(field.key)") }
         #expect(Set(node.fields.map(\.key)).count == node.fields.count, "\(path)")

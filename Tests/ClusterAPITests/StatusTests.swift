@@ -126,6 +126,7 @@ import Testing
                 $0.dbSize = 1
                 $0.revision = 1
                 $0.processID = 1
+                $0.zone = "a"
             }
         ]
         var backup = BackupStatus(store: "/b")

@@ -126,6 +126,26 @@ import Testing
         #expect(!manifests.contains { $0.json.contains("hidden") })
     }
 
+    @Test func `a Service's type is carried over, and a client's egress policy is named`()
+        async throws
+    {
+        var release = Release()
+        let selector: Object = ["app": "etcd"]
+        var service: Object = ["metadata": ["name": "etcd"]]
+        service["spec"] = [
+            "type": "NodePort", "selector": selector, "ports": [["port": 2379, "nodePort": 30001]],
+        ]
+        release.objects[.services]?.append(service)
+        var policy: Object = ["metadata": ["name": "shop"]]
+        policy["spec", "podSelector", "matchLabels", "app"] = "shop"
+        policy["spec", "egress"] = [["to": [["podSelector": ["matchLabels": selector]]]]]
+        release.objects[.networkPolicies] = [policy]
+        let plan = try await release.plan()
+        #expect(plan.cluster.spec.service.type == "NodePort")
+        #expect(plan.cluster.spec.service.nodePort == 30001)
+        #expect(plan.neighbors.count == 1 && plan.neighbors[0].contains("will be cut off"))
+    }
+
     @Test func `the flags of etcd are found in a script`() async throws {
         var release = Release()
         release.setVariables(["LIMIT": "256"])

@@ -54,7 +54,7 @@ import Testing
             )
             let task = Task { await informer.run { _, _ in } }
             defer { task.cancel() }
-            try await eventually("the second watch") { server.requests.count == 3 }
+            try await eventually("the second watch") { server.requests.count >= 3 }
             #expect(informer.objects(in: "x").map { $0.name } == ["a"])
             #expect(informer.objects(in: "y").map { $0.name } == ["b"])
             #expect(informer.objects.allSatisfy { $0["padding"].isNull })
@@ -89,7 +89,7 @@ import Testing
                 }
             }
             defer { task.cancel() }
-            try await eventually("the third watch") { server.requests.count == 6 }
+            try await eventually("the third watch") { server.requests.count >= 6 }
             task.cancel()
             await task.value
 

@@ -274,6 +274,9 @@ final class LifecycleServer: APIServer {
         let sizes: [Object] = server.patches.map { $0["spec", "resources", "requests", "storage"] }
         #expect(sizes == [Object](repeating: "64Gi", count: 6))
         #expect(server.all(.events).count == 3)
+        #expect(
+            runtime.upkeepNotes.map(\.reason) == [Reason](repeating: .expansionRefused, count: 3)
+        )
     }
 
     @Test func `only a former member's PVC expires, a day after it was trashed`() async throws {

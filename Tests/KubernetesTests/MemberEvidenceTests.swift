@@ -131,6 +131,22 @@ import Testing
         #expect(absence(failing) == expected)
     }
 
+    @Test func `a Pod's time to start counts from when it gets a node`() throws {
+        var late = pod(["waiting": ["reason": "ContainerCreating"]])
+        let scheduled = Timestamp(seconds: createdAt.seconds + 280).description
+        late["status", "conditions"] = [
+            ["type": "PodScheduled", "lastTransitionTime": .string(scheduled)]
+        ]
+        let found = try #require(absence(launched(pod: late, claim: claim), after: 320))
+        #expect(found.isTransient && found.awaits == .volume)
+    }
+
+    @Test func `a container that ended with its node is not quoted`() throws {
+        let exit: Object = ["exitCode": 255, "reason": "Unknown", "message": "an old line"]
+        let found = try #require(absence(launched(pod: pod(["terminated": exit]), claim: claim)))
+        #expect(found.message.contains("its volume is gone") && !found.message.contains("old line"))
+    }
+
     @Test(arguments: ["waiting", "running"])
     func `an OOM kill names the memory limit, also after the container restarts`(state: String) {
         var status: Object = ["name": "member", "state": .map([state: [:]])]

@@ -61,6 +61,15 @@ import Testing
         }
     }
 
+    @Test func `no member stops for a seed whose node may yet come`() {
+        var seen = reserved()
+        seen.seedAbsence = noRoom
+        seen.seedAbsence?.awaits = .node
+        #expect(plan(later(599, seen)).steps.isEmpty)
+        #expect(plan(later(599, seen)).notes.contains { $0.message.contains("an autoscaler") })
+        #expect(plan(later(600, seen)).steps == [begin])
+    }
+
     @Test func `no member stops before the seed is built from this snapshot`() {
         #expect(plan(fetched()).steps == [.rebuild(.reserveSeed)])
         var seen = reserved()

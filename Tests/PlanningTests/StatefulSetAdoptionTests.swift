@@ -67,6 +67,14 @@ import Testing
         return seen
     }
 
+    @Test(arguments: [0, 1])
+    func `a preStop hook raises an alarm only for a member that was to stay`(replicas: Int) {
+        var seen = observation(.retiring, leader: "db-1")
+        seen.adoption?.replicas = replicas
+        seen.memberList?.entries.removeAll { $0.name == "etcd-0" }
+        #expect(plan(seen).notes.contains { $0.reason == .memberRemoved } == (replicas == 1))
+    }
+
     @Test func `members are matched to Pods, whatever they advertise`() throws {
         let entries = [
             Self.entry(1, clientURLs: ["http://etcd.shop.svc:2379"]),

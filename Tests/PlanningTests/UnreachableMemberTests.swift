@@ -84,6 +84,67 @@ import Testing
         #expect(plan(seen).steps == expected)
     }
 
+    @Test func `a rollout waits for a node, unless the edit is reverted or the quorum is lost`() {
+        var cluster = DryRun()
+        cluster.edit { $0.pod.nodeSelector = ["pool": "new"] }
+        while cluster.record.members[2].next == nil { _ = cluster.turn() }
+        func seen(after seconds: Int) -> Observation {
+            cluster.seen.unreachable(2, for: .seconds(seconds), awaits: .node)
+        }
+        let waiting = plan(seen(after: 599))
+        #expect(waiting.steps.isEmpty)
+        #expect(waiting.notes.contains { $0.message.contains("up to 10m for an autoscaler") })
+        var reverted = seen(after: 60)
+        reverted.spec.pod.nodeSelector = [:]
+        let down = seen(after: 60).unreachable(1, for: .seconds(5))
+        for given in [seen(after: 600), reverted, down] {
+            #expect(plan(given).steps.map(\.kind) == ["RollBackMember"])
+        }
+    }
+
+    @Test(arguments: [(Absence.Awaited.volume, 600), (.node, 300)])
+    func `a volume that is being detached delays a replacement`(
+        awaited: Absence.Awaited,
+        limit: Int
+    ) {
+        func steps(after seconds: Int) -> [String] {
+            let seen = Orders.healthy().unreachable(2, for: .seconds(seconds), awaits: awaited)
+            return plan(seen.verified).steps.map(\.kind)
+        }
+        #expect(steps(after: limit - 1).isEmpty)
+        #expect(steps(after: limit) == ["MarkForRemoval"])
+    }
+
+    @Test(arguments: [true, false])
+    func `members that something keeps removing are reported as that`(isRequested: Bool) {
+        let seen = Orders.voters(5).with { record in
+            var departure = Departure(.removed, "", at: Orders.now.wall)
+            departure.isRequested = isRequested ? true : nil
+            for name in ["orders-3", "orders-4"] {
+                record.update(name) { $0.departure = departure }
+            }
+            record.forget("orders-4")
+        }
+        let warnings = status(of: seen, plan: plan(seen), failure: nil, previous: nil).warnings
+        let isReported = warnings?.contains { $0.contains("keeps removing members") } == true
+        #expect(isReported != isRequested)
+    }
+
+    @Test func `a manifest that is applied again after the plugin's restart starts no rollout`() {
+        var cluster = EtcdCluster(metadata: Metadata(name: "orders"))
+        cluster.spec.restartedAt = "1"
+        let slots = [ClusterRecord.Slot(member: "orders-0", domain: "d.svc")]
+        var record = ClusterRecord(cluster: cluster, uid: "u", token: "t", slots: slots, source: "")
+        func apply(_ value: String?) -> String? {
+            cluster.spec.restartedAt = record.restartedAt(declared: value)
+            record.accept(cluster)
+            return cluster.spec.restartedAt
+        }
+        let (first, second) = ("2027-01-01T00:00:00Z", "2027-01-02T00:00:00Z")
+        let accepted = ["2", "1", first, second, "1", nil, "3"].map(apply)
+        #expect(accepted == ["2", "1", first, second, second, second, "3"])
+    }
+
     @Test func `a removed member leaves without being stopped`() {
         var seen = Orders.healthy().unreachable(2, for: .seconds(400)).with { record in
             record.update("orders-2") {
@@ -179,13 +240,14 @@ extension Observation {
         _ index: Int,
         for duration: Duration,
         isTransient: Bool = false,
-        cause: Absence.Cause? = nil
+        cause: Absence.Cause? = nil,
+        awaits: Absence.Awaited? = nil
     ) -> Observation {
-        with(index) { member in
+        var absence = Absence("its node is not ready", isTransient: isTransient, cause: cause)
+        absence.awaits = awaits
+        return with(index) { member in
             member.process = .unreachable
-            member.directory = .unreachable(
-                Absence("its node is not ready", isTransient: isTransient, cause: cause)
-            )
+            member.directory = .unreachable(absence)
             member.probe = Probe(.unreachable)
             member.servingSince = nil
             member.unservedSince = now.monotonic - duration

@@ -266,6 +266,7 @@ spec:
                     - Hold
                     - Cancel
                     description: Proceed, the default, completes the adoption. Hold adds the new members and then waits. Cancel removes them again, unless an original member has left. Kubernetes only.
+                x-kubernetes-map-type: atomic
                 x-kubernetes-validations:
                 - rule: '!has(self.statefulSet) || has(self.endpoint)'
                   message: statefulSet requires endpoint
@@ -554,6 +555,15 @@ spec:
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''10s'') && time <= duration(''24h'')))'
                       message: must be a duration from 10s to 1d in whole seconds, such as 100ms or 1m30s
+                  nodeTimeout:
+                    type: string
+                    pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
+                    minLength: 1
+                    maxLength: 32
+                    description: How long a rollout or restore waits for an autoscaler to add a node, and a member for its volume to be attached. Lower it where no node will come. Defaults to 10m. Kubernetes only.
+                    x-kubernetes-validations:
+                    - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''15s'') && time <= duration(''24h'')))'
+                      message: must be a duration from 15s to 1d in whole seconds, such as 100ms or 1m30s
                   quorumLoss:
                     type: object
                     description: Recovery after a majority of the members have permanently lost their data.
@@ -901,6 +911,19 @@ spec:
                 x-kubernetes-validations:
                 - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
                   message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
+              zoneSpread:
+                type: string
+                enum:
+                - Preferred
+                - Required
+                description: Required puts each new member in a zone with the fewest members, and lets it wait if that zone has no room. Existing volumes stay where they are. Defaults to Preferred. Kubernetes only.
+              disruptionBudget:
+                type: object
+                description: The PodDisruptionBudget that keeps evictions from costing the quorum. Kubernetes only.
+                properties:
+                  enabled:
+                    type: boolean
+                    description: If false, there is no PodDisruptionBudget. A cluster of one or two members then blocks no drain, but drains can cost any cluster its quorum. Defaults to true.
               pod:
                 type: object
                 description: Settings of the member Pods. Kubernetes only.
@@ -2040,6 +2063,7 @@ spec:
                   allowOldUsers:
                     type: boolean
                     description: The delta log records that users or roles changed, but not how, so a restore past such a change is rejected by default. If true, the restore proceeds with the users and roles of the preceding full backup.
+                x-kubernetes-map-type: atomic
                 x-kubernetes-validations:
                 - rule: '!has(self.id) || (self.id != ''former-life'' && !self.id.startsWith(''data-loss-''))'
                   message: id must not be former-life or start with data-loss-, which are reserved for the operator
@@ -2835,6 +2859,9 @@ spec:
                       type: integer
                       format: int64
                       description: Number of times the member has been restarted.
+                    zone:
+                      type: string
+                      description: Zone of the member's node. Kubernetes only.
                     processID:
                       type: integer
                       format: int64

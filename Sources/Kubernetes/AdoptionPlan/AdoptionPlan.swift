@@ -15,6 +15,8 @@ package struct AdoptionPlan: Sendable {
     package let steps: [String]
     /// What clients will notice.
     package let effects: [String]
+    /// What the other objects of its release will do.
+    package let neighbors: [String]
     package let warnings: [String]
 
     /// Throws if the adoption cannot work.
@@ -65,7 +67,6 @@ private struct PlanBuilder {
     private let report: SourceCluster.Report
     private let name: ClusterName
     private var draft: SpecDraft
-    private var warnings: [String] = []
 
     init(_ source: SourceCluster, _ report: SourceCluster.Report) {
         self.source = source
@@ -87,9 +88,8 @@ private struct PlanBuilder {
         let endpoint = try endpoint(of: adoption)
         adoption.clientPort = endpoint.port
         let services = try await source.namespace.list(.services).filter(adoption.serves)
-        let namesake = services.first { $0.name == name.name }?["spec", "ports"].items
-        if let port = namesake?.first(where: adoption.isClientPort)?["port"], port != 2379 {
-            draft.spec["service", "port"] = port
+        if let namesake = services.first(where: { $0.name == name.name }) {
+            draft.translate(service: namesake, of: adoption)
         }
         draft.spec["adopt"] = [
             "statefulSet": .string(statefulSet.name),
@@ -101,7 +101,11 @@ private struct PlanBuilder {
         let (cluster, advice) = try decoded()
         _ = try await check(cluster)
         try checkVersions(for: cluster.spec)
-        try await warnOfNeighbors(adoption)
+        let release = try await OriginalRelease(
+            of: adoption,
+            services: services,
+            in: source.namespace
+        )
         return AdoptionPlan(
             cluster: cluster,
             secrets: secrets,
@@ -109,7 +113,8 @@ private struct PlanBuilder {
             omitted: draft.omitted,
             steps: steps(cluster.spec, services, secrets),
             effects: effects(cluster.spec, adoption),
-            warnings: warnings + advice
+            neighbors: try await release.forecast(),
+            warnings: [release.warning].compactMap(\.self) + advice
         )
     }
 
@@ -204,27 +209,6 @@ private struct PlanBuilder {
 
     // MARK: - What the user reads
 
-    private mutating func warnOfNeighbors(_ adoption: Adoption) async throws {
-        let keys = Array(statefulSet.labels.keys) + statefulSet.annotations.keys
-        if keys.contains(where: { $0.contains("argocd.argoproj.io/") || $0.contains("fluxcd.io/") })
-            || !statefulSet["metadata", "ownerReferences"].items.isEmpty
-        {
-            warnings.append(
-                "suspend the controller that manages the StatefulSet"
-            )
-        } else if statefulSet.labels["app.kubernetes.io/managed-by"] == "Helm" {
-            warnings.append("do not run `helm upgrade` or `helm uninstall` during the adoption")
-        }
-        for policy in try await source.namespace.list(.networkPolicies) {
-            let selector = policy["spec", "podSelector", "matchLabels"].stringFields
-            guard selector.allSatisfy({ adoption.podLabels[$0.key] == $0.value }) else { continue }
-            warnings.append(
-                "NetworkPolicy \(policy.name) is not carried over; it must let the operator "
-                    + "and the new members reach the original ones"
-            )
-        }
-    }
-
     private func found(_ services: [Object], _ endpoint: MemberURL) -> [String] {
         let versions = Set(report.versions).sorted().map(\.description).joined(separator: ", ")
         let login = source.passwordEntry.map { "root's password is in \($0)" }
@@ -256,6 +240,12 @@ private struct PlanBuilder {
             "the leader changes once, which can fail the requests in flight",
             "the Pods' IP addresses, and ports other than \(adoption.clientPort), stop working",
         ]
+        let hasPlainPeers = report.list.entries.contains {
+            $0.peerURLs.contains { $0.hasPrefix("http://") }
+        }
+        if spec.tls.isEnabled, hasPlainPeers {
+            effects.append("the traffic between members, which is plain now, gets TLS")
+        }
         if spec.auth.enabled == true {
             effects.append("clients log in again when the operator adds its user at the end")
         }

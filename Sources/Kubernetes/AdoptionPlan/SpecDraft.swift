@@ -1,5 +1,7 @@
 import ClusterAPI
 import KubernetesAPI
+import KubernetesRuntime
+import Planning
 
 /// The spec that corresponds to a StatefulSet, and the settings that it leaves behind.
 struct SpecDraft {
@@ -119,6 +121,25 @@ struct SpecDraft {
         spec["settings", "extraArgs", "auth-token"] = .string(options.joined(separator: ","))
         spec["pod", "volumes"] = .list(volumes)
         spec["pod", "volumeMounts"] = .list(mounts)
+    }
+
+    /// The Service with the cluster's name becomes the cluster's own.
+    mutating func translate(service: Object, of adoption: Adoption) {
+        let port = service["spec", "ports"].items.first(where: adoption.isClientPort) ?? .null
+        if !port.isNull, port["port"] != 2379 { spec["service", "port"] = port["port"] }
+        guard ["NodePort", "LoadBalancer"].contains(service["spec", "type"].stringValue) else {
+            return
+        }
+        spec["service", "nodePort"] = port["nodePort"]
+        let keys = [
+            "type", "externalTrafficPolicy", "loadBalancerClass", "loadBalancerSourceRanges",
+        ]
+        for key in keys { spec["service", key] = service["spec", key] }
+        // They may be what keeps a load balancer internal.
+        let tools = ["helm.sh/", "kubectl.kubernetes.io/", "argoproj.io/", "fluxcd.io/"]
+        for (key, value) in service.annotations where !tools.contains(where: key.contains) {
+            spec["service", "annotations", key] = .string(value)
+        }
     }
 
     // MARK: - Pods

@@ -22,6 +22,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     let trash: ClaimTrash
     let secrets: SecretCache
     let routes: ClientRoutes
+    private let zones: ZoneSurvey
     /// The IP addresses of an adopted StatefulSet's Pods, by host name.
     let originalAddresses = Mutex<[String: String]>([:])
     let identity = Mutex(OperatorIdentity())
@@ -46,6 +47,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         trash = ClaimTrash(context, applier: applier)
         secrets = SecretCache(context)
         routes = ClientRoutes(context, applier: applier)
+        zones = ZoneSurvey(context)
     }
 
     var namespace: String { context.name.namespace }
@@ -93,6 +95,10 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         }
         let expansions = await growVolumes(of: record)
         records.publisher.setPendingActions(outcome.pending + expansions)
+        let placement = zones.survey(record)
+        records.publisher.setZones(placement.zones)
+        let warnings = [placement.warning, routes.warning, work.state.identityWarning(of: record)]
+        records.publisher.setWarnings(growth.warnings + warnings.compactMap(\.self))
         // An agent that was unreachable has missed the changes since.
         for error in await updateCopies(of: record) {
             context.warn("cannot update a member's copy of the cluster record", error)

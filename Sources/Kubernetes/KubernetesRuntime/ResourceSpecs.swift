@@ -76,6 +76,7 @@ package struct ResourceSpecs: SpecProvider {
         var spec = DeclaredSpec(cluster, source: "etcdcluster \(records.name)") {
             (record: ClusterRecord) throws(SpecProblem) -> EtcdCluster in
             var next = cluster.succeeding(record.accepted).keepingCompatibility(of: record)
+            next.spec.restartedAt = record.restartedAt(declared: next.spec.restartedAt)
             if record.ignoresSecurityContext(of: next.spec) { next.spec.pod.securityContext = nil }
             return next
         }

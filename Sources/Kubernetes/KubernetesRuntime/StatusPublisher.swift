@@ -16,7 +16,8 @@ final class StatusPublisher: Sendable {
         let status: ClusterStatus
         let generation: Int64
         let serviceURL: String?
-        let volumeWarnings: [String]
+        let warnings: [String]
+        let zones: [String: String]
         let pendingActions: [String]
     }
 
@@ -27,7 +28,8 @@ final class StatusPublisher: Sendable {
         /// The API server's generation of the spec that the worker last read.
         var generation: Int64 = 0
         var serviceURL: String?
-        var volumeWarnings: [String] = []
+        var warnings: [String] = []
+        var zones: [String: String] = [:]
         var pendingActions: [String] = []
         var written = Object.null
         /// The source of `written`, which spares an idle cluster the encoding.
@@ -45,7 +47,8 @@ final class StatusPublisher: Sendable {
                     status: $0,
                     generation: generation,
                     serviceURL: serviceURL,
-                    volumeWarnings: volumeWarnings,
+                    warnings: warnings,
+                    zones: zones,
                     pendingActions: pendingActions
                 )
             }
@@ -100,7 +103,10 @@ final class StatusPublisher: Sendable {
     func setServiceURL(_ url: String) { state.withLock { $0.serviceURL = url } }
 
     /// They follow the spec's warnings.
-    func setVolumeWarnings(_ warnings: [String]) { state.withLock { $0.volumeWarnings = warnings } }
+    func setWarnings(_ warnings: [String]) { state.withLock { $0.warnings = warnings } }
+
+    /// - Parameter zones: By member.
+    func setZones(_ zones: [String: String]) { state.withLock { $0.zones = zones } }
 
     /// They become `status.plan.objects`.
     func setPendingActions(_ actions: [String]) { state.withLock { $0.pendingActions = actions } }
@@ -170,9 +176,12 @@ final class StatusPublisher: Sendable {
         published.plan?.objects = source.pendingActions.isEmpty ? nil : source.pendingActions
         published.dbSizeText = status.dbSize.map { Quantity(bytes: $0).rounded }
         // After a restart, the status that was read back has them already.
-        let added = source.volumeWarnings.filter { status.warnings?.contains($0) != true }
+        let added = source.warnings.filter { status.warnings?.contains($0) != true }
         if !added.isEmpty { published.warnings = (status.warnings ?? []) + added }
-        for index in published.members.indices { published.members[index].processID = nil }
+        for index in published.members.indices {
+            published.members[index].processID = nil
+            published.members[index].zone = source.zones[published.members[index].name]
+        }
         var object = Object(FieldTree(encoding: published))
         let selector = "\(MetadataKey.cluster)=\(resource.name),\(MetadataKey.role)=member"
         object["selector"] = .string(selector)

@@ -271,6 +271,7 @@ final class Supervisor: Sendable {
             logger: logger
         )
         context.operatorNamespace = configuration.operatorNamespace
+        context.nodes = { [nodes] in nodes.objects }
         context.backupRequests = {
             EtcdBackup.requests(for: name, in: scope.backups.objects(in: group))
         }

@@ -87,7 +87,9 @@ extension Options {
         // From a generator of its own, so that the later draws stay as they were.
         var requests = seed.generator(for: 8)
         if requests.chance(0.35) { faults[.replacement] = requests.pick([20_000, 60_000]) }
-        for fault in Fault.ofKubernetes where fault != .replacement {
+        let late: [Fault] = [.lateNode, .lateVolume]
+        for fault in late where requests.chance(0.25) { faults[fault] = 60_000 }
+        for fault in Fault.ofKubernetes where fault != .replacement && !late.contains(fault) {
             let isOn = generator.chance(0.35)
             let interval = generator.pick([20_000, 60_000, 120_000])
             if isOn { faults[fault] = interval }

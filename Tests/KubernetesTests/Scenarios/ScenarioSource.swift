@@ -13,6 +13,7 @@ struct ScenarioSource {
 
     let shape: Shape
     let replicas: Int
+    let hasHooks: Bool
     let namespace: ScenarioNamespace
     /// Has the files of the clients' certificate.
     let directory: TemporaryDirectory
@@ -21,6 +22,7 @@ struct ScenarioSource {
     static func run(
         _ shape: Shape,
         replicas: Int,
+        hasHooks: Bool = false,
         operatorOptions: [String] = [],
         _ body: (ScenarioSource) async throws -> Void
     ) async throws {
@@ -29,6 +31,7 @@ struct ScenarioSource {
         let source = ScenarioSource(
             shape: shape,
             replicas: replicas,
+            hasHooks: hasHooks,
             namespace: ScenarioNamespace(name: "e2e-\(shape)-\(Int.random(in: 10_000...99_999))"),
             directory: try TemporaryDirectory("etcd-operator-source")
         )
@@ -103,7 +106,7 @@ struct ScenarioSource {
             [
                 "install", "legacy", "\(repositoryRoot())/Tests/KubernetesTests/Testdata/legacy",
                 "--namespace=\(namespace.name)", "--wait", "--set-file=jwtKey=\(path("rsa.key"))",
-                "--set=shape=\(shape),replicas=\(replicas),image=\(image)",
+                "--set=shape=\(shape),replicas=\(replicas),image=\(image),hooks=\(hasHooks)",
             ]
         )
         var etcdctl = [

@@ -11,7 +11,7 @@ extension ScenarioTests {
             ("memory limit", "resources", #"{"limits":{"memory":"8Mi"}}"#),
         ]
         try await ScenarioCluster.run("edits") { cluster in
-            try await cluster.patch(#"{"healing":{"unhealthyAfter":"10s"}}"#)
+            try await cluster.patch(#"{"healing":{"unhealthyAfter":"10s","nodeTimeout":"20s"}}"#)
             let members = try await cluster.get("{.status.members[*].id}")
             for edit in edits {
                 try await cluster.step("edit the \(edit.name)") {

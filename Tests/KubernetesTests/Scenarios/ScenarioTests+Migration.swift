@@ -30,11 +30,7 @@ extension ScenarioTests {
             }
             try await source.checkAdopted()
             try await source.step("retire the release") {
-                try await namespace.kubectl("delete", "statefulset/etcd")
-                try await namespace.kubectl("delete", "secret", "-l", "owner=helm,name=legacy")
-                try await namespace.kubectl("delete", "role,rolebinding", "etcd-adoption")
-                let patch = #"-p={"spec":{"adopt":null}}"#
-                try await namespace.kubectl("patch", "etcdcluster/etcd", "--type=merge", patch)
+                try await source.adopt("--clean-up", prints: "Helm forgets release legacy")
                 try await namespace.plugin("rollout status etcd")
                 try await namespace.plugin(
                     "exec etcd -- etcdctl user list",
@@ -42,6 +38,38 @@ extension ScenarioTests {
                 )
             }
             try #require(try await namespace.get("service/etcd", "{.spec.clusterIP}") == address)
+        }
+    }
+
+    @Test(.migrationScenarios)
+    func `a release whose hooks remove members is adopted and cleaned up`() async throws {
+        try await ScenarioSource.run(.bitnami, replicas: 3, hasHooks: true) { source in
+            let namespace = source.namespace
+            func isWarned() async throws -> Bool {
+                let warnings = try await namespace.get("etcdcluster/etcd", "{.status.warnings}")
+                return warnings.contains("Helm release legacy")
+            }
+            let plan = try await source.adopt("--plan", prints: "hook etcd-pre-upgrade")
+            try #require(plan.contains("CronJob etcd-tidy"))
+            try await source.step("adopt") { try await source.adopt(prints: "has adopted") }
+            let events = try await namespace.get("events", "{.items[*].message}")
+            try #require(!events.contains("outside the operator"))
+            try await pollKubernetes("the status warns") { try await isWarned() }
+            try await source.step("clean up") { try await follow("### Clean up", in: namespace) }
+            try await pollKubernetes("the warning ends") { try await !isWarned() }
+            let kinds = "statefulsets,cronjobs,roles"
+            try #require(try await namespace.get(kinds, "{.items[*].metadata.name}") == "")
+            let releases = ["list", "--short", "--namespace=\(namespace.name)"]
+            try #require(try await ScenarioNamespace.run("helm", releases) == "")
+            try await namespace.kubectl("get", "pvc/data-etcd-2", "secret/etcd", "service/etcd")
+        }
+    }
+
+    @Test(.migrationScenarios) func `data moves with a snapshot`() async throws {
+        try await ScenarioSource.run(.bitnami, replicas: 1) { source in
+            let login = "export ETCDCTL_USER=root:legacy-password"
+            try await follow("## Move with a snapshot", in: source.namespace, after: login)
+            try await source.namespace.plugin("exec db -- etcdctl get legacy", prints: "value")
         }
     }
 
@@ -152,27 +180,33 @@ extension ScenarioTests {
         }
     }
 
-    /// Runs the manual's commands as they are written.
     private func leave(_ namespace: ScenarioNamespace, for image: String) async throws {
-        let root = repositoryRoot()
-        let page = try String(
-            contentsOfFile: "\(root)/Sources/Docs.docc/Migrate.md",
-            encoding: .utf8
-        )
-        let section = try #require(page.components(separatedBy: "### To a plain StatefulSet").last)
-        let commands = section.components(separatedBy: "```sh\n").dropFirst()
-            .map { $0.components(separatedBy: "```")[0] }
-        try #require(!commands.isEmpty)
-        let script = """
-            kubectl() {
-                local option=--namespace=\(namespace.name)
-                if [ "$1" = etcd-operator ]; then command kubectl "$1" "$2" $option "${@:3}"
-                else command kubectl $option "$@"; fi
-            }
+        let sample = "Manifests/kubernetes/samples/statefulset.yaml"
+        let prelude = """
             mkdir -p Manifests/kubernetes/samples
             sed 's|image: .*|image: \(image)|; /runAsUser\\|fsGroup/d' \
-                \(root)/Manifests/kubernetes/samples/statefulset.yaml \
-                >Manifests/kubernetes/samples/statefulset.yaml
+                \(repositoryRoot())/\(sample) >\(sample)
+            """
+        try await follow("### To a plain StatefulSet", in: namespace, after: prelude)
+    }
+
+    /// Runs the commands of one section of the page as they are written.
+    private func follow(
+        _ heading: String,
+        in namespace: ScenarioNamespace,
+        after prelude: String = ""
+    ) async throws {
+        let file = "\(repositoryRoot())/Sources/Docs.docc/Migrate.md"
+        let page = try String(contentsOfFile: file, encoding: .utf8)
+        let rest = try #require(page.components(separatedBy: "\n\(heading)\n").dropFirst().first)
+        let commands = rest.components(separatedBy: "\n##")[0].components(separatedBy: "```sh\n")
+            .dropFirst().map { $0.components(separatedBy: "```")[0] }
+        try #require(!commands.isEmpty)
+        let script = """
+            kubectl config view --flatten >kubeconfig
+            export KUBECONFIG=$PWD/kubeconfig PATH=\(repositoryRoot())/.build/etcd-current:$PATH
+            kubectl config set-context --current --namespace=\(namespace.name)
+            \(prelude)
             \(commands.joined())
             """
         try await ScenarioNamespace.withPlugin { directory, path in

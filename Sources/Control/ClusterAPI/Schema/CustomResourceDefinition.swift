@@ -93,6 +93,9 @@ package struct CustomResourceDefinition<Kind: Resource> {
             "properties": FieldTree(.map(fields)),
         ])
         if !required.isEmpty { tree = tree.adding(["required": .texts(required.map(\.name))]) }
+        if schema.group(path)?.isAtomic == true {
+            tree = tree.adding(["x-kubernetes-map-type": "atomic"])
+        }
         // A default has to be right in itself.
         if schema.group(path)?.isAlternative == false, required.isEmpty {
             tree = tree.adding(["default": defaults(of: path)])

@@ -6,7 +6,11 @@ package struct FieldGroup: Sendable {
     /// with the defaults of their fields.
     package let isAlternative: Bool
 
-    init(_ path: String, isAlternative: Bool = false, _ summary: String) {
+    /// Server-side apply replaces it whole, so that two authors' fields never mix.
+    let isAtomic: Bool
+
+    init(_ path: String, isAlternative: Bool = false, isAtomic: Bool = false, _ summary: String) {
+        self.isAtomic = isAtomic
         self.path = FieldPath(parsing: path)
         self.summary = summary
         self.isAlternative = isAlternative

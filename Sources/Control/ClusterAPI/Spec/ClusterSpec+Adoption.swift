@@ -18,6 +18,7 @@ extension EtcdCluster {
     static let adoptionGroup = FieldGroup(
         "spec.adopt",
         isAlternative: true,
+        isAtomic: true,
         "Adopts a running etcd cluster: managed members join it, and its original members are "
             + "removed. On Kubernetes, `kubectl etcd-operator adopt` writes these fields."
     )

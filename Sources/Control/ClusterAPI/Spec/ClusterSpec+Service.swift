@@ -41,6 +41,11 @@ extension EtcdCluster {
             "A NetworkPolicy that admits only the cluster's own Pods, the operator and the listed "
                 + "clients. Kubernetes only."
         ),
+        FieldGroup(
+            "spec.disruptionBudget",
+            isAlternative: true,
+            "The PodDisruptionBudget that keeps evictions from costing the quorum. Kubernetes only."
+        ),
     ]
 
     static let serviceFields: [SchemaField<EtcdCluster>] = [

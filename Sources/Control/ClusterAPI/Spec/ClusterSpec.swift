@@ -17,6 +17,8 @@ package struct ClusterSpec: Hashable, Sendable {
     @Shared package var workPod = WorkPod()
     @Shared package var service = Service()
     package var networkPolicy = NetworkPolicy()
+    package var hasDisruptionBudget = true
+    package var zoneSpread = ZoneSpread.preferred
     /// The members' image; nil for the operator's, as of their creation or last restart.
     package var image: String?
     /// Nil for `cluster.local`.
@@ -161,6 +163,8 @@ package struct ClusterSpec: Hashable, Sendable {
         package var replaceAfter = Duration.seconds(300)
         /// How long a learner may take to catch up before it is given up.
         package var learnerTimeout = Duration.seconds(600)
+        /// How long a Pod may wait for a node, or for its volume to leave another one.
+        package var nodeTimeout = Duration.seconds(600)
         package var quorumLoss = QuorumLoss()
         /// The same for the data of all members, in whose place the newest backup is put.
         package var dataLoss = QuorumLoss()
@@ -218,6 +222,11 @@ package struct ClusterSpec: Hashable, Sendable {
         package var ratioAbove = 0.45
 
         package init() {}
+    }
+
+    package enum ZoneSpread: String, CaseIterable, Hashable, Sendable {
+        case preferred = "Preferred"
+        case required = "Required"
     }
 
     /// What the disappearance of the spec means.

@@ -26,6 +26,7 @@ extension EtcdCluster {
         FieldGroup(
             "spec.restore",
             isAlternative: true,
+            isAtomic: true,
             "Restores the cluster from a backup, once per id. The operator builds a member from "
                 + "the backup, switches the cluster to it with a new cluster ID, and saves the old "
                 + "data. A cluster that does not exist yet is bootstrapped from the backup."

@@ -69,6 +69,19 @@ extension EtcdCluster {
             values: .any,
             "Annotations of the same objects as commonLabels. Kubernetes only."
         ),
+        SchemaField.choice(
+            "spec.zoneSpread",
+            \.spec.zoneSpread,
+            "Required puts each new member in a zone with the fewest members, and lets it wait if "
+                + "that zone has no room. Existing volumes stay where they are. Defaults to "
+                + "Preferred. Kubernetes only."
+        ).absentByDefault,
+        SchemaField.boolean(
+            "spec.disruptionBudget.enabled",
+            \.spec.hasDisruptionBudget,
+            "If false, there is no PodDisruptionBudget. A cluster of one or two members then "
+                + "blocks no drain, but drains can cost any cluster its quorum. Defaults to true."
+        ).absentByDefault,
     ]
 
     static let objectRules: [SpecRule<EtcdCluster>] = [
@@ -100,6 +113,15 @@ extension EtcdCluster {
         ignored("spec.pod.antiAffinity", dependingOn: ["spec.pod.affinity"]) { subject in
             guard subject.cluster.spec.pod.affinity?["podAntiAffinity"] != nil else { return nil }
             return "has no effect with spec.pod.affinity.podAntiAffinity; remove one of them"
+        },
+        .warning("spec.pod.securityContext") { subject in
+            let spec = subject.cluster.spec
+            let contexts = [spec.pod.securityContext, spec.pod.containerSecurityContext]
+            guard case .etcd(_, _, _?) = spec.engine, let own = spec.pod.securityContext,
+                !own.fields.isEmpty, contexts.allSatisfy({ $0?["runAsUser"] == nil })
+            else { return nil }
+            return "etcd's official image runs as root, which the Pods refuse; add runAsUser, "
+                + "unless the platform assigns user IDs"
         },
         .warning("spec.commonLabels") { subject in
             let key = "app.kubernetes.io/instance"

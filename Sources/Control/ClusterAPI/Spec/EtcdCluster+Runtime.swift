@@ -41,6 +41,11 @@ extension EtcdCluster {
         if spec.workPod != ClusterSpec.WorkPod() { paths.append("spec.workPod") }
         if spec.service != ClusterSpec.Service() { paths.append("spec.service") }
         if spec.networkPolicy != ClusterSpec.NetworkPolicy() { paths.append("spec.networkPolicy") }
+        if !spec.hasDisruptionBudget { paths.append("spec.disruptionBudget") }
+        if spec.zoneSpread != .preferred { paths.append("spec.zoneSpread") }
+        if spec.healing.nodeTimeout != ClusterSpec.Healing().nodeTimeout {
+            paths.append("spec.healing.nodeTimeout")
+        }
         paths += storeObjectPaths + securitySecretPaths
         let message = "applies only on Kubernetes; remove it to run the cluster on this machine"
         return paths.map { FieldRefusal($0, message) }

@@ -288,6 +288,14 @@ extension EtcdCluster {
             "How long a new member may make no progress before it is removed and another one is "
                 + "added instead."
         ),
+        SchemaField.duration(
+            "spec.healing.nodeTimeout",
+            \.spec.healing.nodeTimeout,
+            in: .seconds(15)...(.seconds(86_400)),
+            "How long a rollout or restore waits for an autoscaler to add a node, and a member for "
+                + "its volume to be attached. Lower it where no node will come. Defaults to 10m. "
+                + "Kubernetes only."
+        ).absentByDefault,
         .choice(
             "spec.healing.quorumLoss.policy",
             \.spec.healing.quorumLoss.policy,

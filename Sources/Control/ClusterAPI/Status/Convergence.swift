@@ -116,6 +116,8 @@ extension EtcdCluster {
         "spec.workPod": .live,
         "spec.service": .live,
         "spec.networkPolicy": .live,
+        "spec.disruptionBudget": .live,
+        "spec.zoneSpread": .newVolumes,
         "spec.image": .rolling,
         "spec.clusterDomain": .live,
         "spec.commonLabels": .live,

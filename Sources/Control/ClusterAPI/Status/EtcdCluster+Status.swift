@@ -121,6 +121,7 @@ extension EtcdCluster {
             "Index of the member's port pair in the cluster's port block, starting at 0."
         ),
         .integer("restarts", "Number of times the member has been restarted."),
+        .text("zone", "Zone of the member's node. Kubernetes only."),
         .integer("processID", "Process ID of the member, while it is running."),
         .text("clientURL", "URL on which the member serves clients."),
         .text("peerURL", "URL on which the member serves its peers."),

@@ -38,6 +38,8 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     package var processID: Int32?
     package var clientURL: String
     package var peerURL: String
+    /// Of its node, on Kubernetes.
+    package var zone: String?
 
     package init(
         name: String,

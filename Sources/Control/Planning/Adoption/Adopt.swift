@@ -67,6 +67,14 @@ extension ClusterView {
         }
     }
 
+    /// The adoption has scaled this original member's Pod away.
+    func isRetiring(_ member: MemberView) -> Bool {
+        guard member.owner == .adopted, record.adoption?.stage == .retiring,
+            let source = seen.adoption, source.problem == nil
+        else { return false }
+        return member.isRetired(by: source)
+    }
+
     /// Removing `spec.adopt` says neither to go on nor to go back.
     private var adoptionAction: ClusterSpec.Adoption.Action {
         spec.adopt == nil ? .hold : spec.adoption.action

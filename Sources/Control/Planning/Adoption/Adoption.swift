@@ -41,6 +41,10 @@ package struct Adoption: Hashable, Sendable, Codable {
     /// Original and managed members may depend on each other's votes.
     package var isActive: Bool { stage != .complete && stage != .canceled }
 
+    package var cleanUpCommand: String {
+        "kubectl etcd-operator adopt statefulset/\(statefulSet) --clean-up"
+    }
+
     package func podName(_ ordinal: Int) -> String { "\(statefulSet)-\(ordinal)" }
 
     /// The listed members by ordinal, each with the client URL that leads to its own Pod.

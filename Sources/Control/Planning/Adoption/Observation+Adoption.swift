@@ -10,13 +10,9 @@ extension Observation {
             switch adoption.stage {
             case .complete:
                 [
-                    "delete \(source) now, so that nothing scales it up again; keep its Services "
-                        + "and Secrets",
-                    "if Helm installed it, do not run `helm uninstall`, which deletes those too: "
-                        + "run `kubectl delete secret -l owner=helm,name=RELEASE`, or disable the "
-                        + "subchart",
-                    "delete its PVCs once you have a backup of this cluster",
-                    "remove spec.adopt, and the Role and RoleBinding \(record.name)-adoption",
+                    "run `\(adoption.cleanUpCommand)`; until then, run neither `helm upgrade` nor "
+                        + "`helm uninstall` for its release",
+                    "delete the PVCs of \(source) once you have a backup of this cluster",
                 ]
             case .canceled:
                 [

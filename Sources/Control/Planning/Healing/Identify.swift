@@ -56,7 +56,12 @@ extension ClusterView {
         case .unknown(let why): findings.block(name, .directoryUnknown, "\(name): \(why)")
         case .unreachable(let absence):
             guard isMeantToRun || member.observed.process == .unreachable else { return }
-            let message = "\(name): \(absence.message)"
+            var message = "\(name): \(absence.message)"
+            if awaitsNode(member) {
+                message +=
+                    "; the rollout waits up to \(spec.healing.nodeTimeout.text) for an autoscaler "
+                    + "to add a node, or revert the edit"
+            }
             if absence.isTransient {
                 findings.note(.underway, .memberPending, message, member: name)
             } else {
@@ -77,6 +82,8 @@ extension ClusterView {
         guard let list else { return }
         for member in staying {
             guard let id = member.id, list.entry(id) == nil else { continue }
+            // The preStop hook of some charts removes a member that was about to leave anyway.
+            if isRetiring(member) { continue }
             findings.remove(
                 member.name,
                 "\(member.name) (\(id)) is not in the cluster's member list: it was removed "

@@ -80,7 +80,7 @@ extension ClusterView {
         }
         if member.absence?.cause == .outOfMemory { return nil }
         // A planned member is left alone: its replacement would be no easier to place.
-        if member.lifecycle != .planned, isUnreachable(member, for: spec.healing.replaceAfter) {
+        if member.lifecycle != .planned, isUnreachable(member, for: absenceLimit(of: member)) {
             let duration = seconds(since: member.observed.unservedSince)
             let why =
                 "\(name) has been unreachable for \(duration): \(member.absence?.message ?? "")"
@@ -94,6 +94,16 @@ extension ClusterView {
         else { return nil }
         let why = "\(name) has been unhealthy for \(seconds(since: since)) despite a restart"
         return Departure(.unhealthy, why, at: now)
+    }
+
+    /// How long a member may be out of reach before it is replaced.
+    private func absenceLimit(of member: MemberView) -> Duration {
+        let (usual, timeout) = (spec.healing.replaceAfter, spec.healing.nodeTimeout)
+        guard let awaited = member.absence?.awaits else { return usual }
+        // The rollout's wait and its rollback come first.
+        if member.update != .current { return timeout + usual }
+        // Outside a rollout, a Pod may fit nowhere because its volume's node is gone for good.
+        return awaited == .volume ? max(usual, timeout) : usual
     }
 
     /// Its files have stayed away, and every other voter has its own, and so all of its data.

@@ -128,12 +128,21 @@ package struct Absence: Hashable, Sendable, Codable {
         case blank
     }
 
+    /// What the platform may yet supply, within `spec.healing.nodeTimeout`.
+    package enum Awaited: String, Hashable, Sendable, Codable {
+        /// Its Pod fits no node, which is how it asks an autoscaler for one.
+        case node
+        /// Its Pod has a node, but the volume may still be attached to one that has vanished.
+        case volume
+    }
+
     package var message: String
     /// It is expected to end by itself, as when a Pod starts.
     package var isTransient: Bool
     /// True if the member has a place, but its programs cannot be installed there.
     package var blamesConfiguration: Bool?
     package var cause: Cause?
+    package var awaits: Awaited?
     /// True if only a person can end it.
     package var needsUser: Bool?
 

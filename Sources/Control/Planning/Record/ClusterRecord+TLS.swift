@@ -58,6 +58,7 @@ extension ClusterRecord {
     /// Sets `accepted`, and keeps the TLS settings that members need until TLS is off.
     package mutating func accept(_ cluster: EtcdCluster) {
         let before = tlsSpec
+        noteRestart(at: cluster.spec.restartedAt)
         accepted = cluster
         retiringTLS = !cluster.spec.tls.isEnabled && usesTLS ? before : nil
     }

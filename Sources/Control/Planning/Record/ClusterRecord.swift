@@ -79,6 +79,8 @@ package struct ClusterRecord: Hashable, Sendable {
     /// Which defaults the cluster's Pods and PVCs have. Nil outside Kubernetes, and for a cluster
     /// from before there were versions.
     package var objectDefaults: Int?
+    /// See `restartedAt(declared:)`. Oldest first; nil outside Kubernetes.
+    package var formerRestarts: [String]?
     /// See `ScheduleSpread`. Nil for a cluster from before this field, which keeps exact times, and
     /// outside Kubernetes, where `Fleet` limits how many jobs run at once.
     package var scheduleOffset: Int64?
@@ -120,7 +122,7 @@ package struct ClusterRecord: Hashable, Sendable {
         latchDefaults()
         place(in: slots)
         if isOnKubernetes {
-            objectDefaults = 1
+            objectDefaults = 2
             scheduleOffset = ScheduleSpread.offset(forUID: uid)
         }
     }
@@ -258,6 +260,7 @@ extension ClusterRecord {
                 cause: departure.cause,
                 at: departure.at,
                 successor: nextOrdinal,
+                isRequested: departure.isRequested,
                 slot: member.slot
             )
         )
@@ -300,6 +303,7 @@ extension ClusterRecord: Codable {
         case phase, isStandby, recovery, reservedSeed
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
+        case formerRestarts
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers
         case unmanagedVoters = "strangers"
@@ -342,6 +346,7 @@ extension ClusterRecord: Codable {
         ownUsers = try fields.optional(.ownUsers)
         defaults = try fields.optional(.defaults)
         objectDefaults = try fields.optional(.objectDefaults)
+        formerRestarts = try fields.optional(.formerRestarts)
         scheduleOffset = try fields.optional(.scheduleOffset)
         source = try fields.required(.source)
         sourceFolder = try fields.optional(.sourceFolder)
@@ -384,6 +389,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(rollout, forKey: .rollout)
         try fields.encodeIfPresent(defaults, forKey: .defaults)
         try fields.encodeIfPresent(objectDefaults, forKey: .objectDefaults)
+        try fields.encodeIfPresent(formerRestarts, forKey: .formerRestarts)
         try fields.encodeIfPresent(scheduleOffset, forKey: .scheduleOffset)
         try fields.encode(accepted, forKey: .accepted)
         try fields.encode(applied, forKey: .applied)

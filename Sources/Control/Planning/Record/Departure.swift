@@ -56,6 +56,8 @@ package struct Departed: Hashable, Sendable, Codable {
     package var at: Timestamp
     /// The ordinal of the next member allocated after the removal.
     package var successor: Int?
+    /// See `Departure.isRequested`.
+    package var isRequested: Bool?
     /// Its slot; nil in records written before this field existed.
     package var slot: ClusterRecord.Slot?
 }
@@ -77,6 +79,22 @@ extension ClusterRecord {
             return departed.cause != .scaledDown
                 && (0..<ClusterRecord.secondsBetweenReplacements).contains(seconds)
         }
+    }
+
+    /// A warning if members have been removed outside the operator more than once within an hour.
+    func repeatedRemovals(at now: Timestamp) -> String? {
+        let gone = recentReplacements(at: now).filter {
+            $0.cause == .removed && $0.isRequested != true
+        }
+        let going = members.filter {
+            $0.departure?.cause == .removed && $0.departure?.isRequested != true
+        }
+        let names = gone.map(\.member) + going.map(\.name)
+        guard names.count > 1 else { return nil }
+        let suspect = adoption.map { "the release of StatefulSet \($0.statefulSet)" }
+        return "something other than the operator keeps removing members "
+            + "(\(names.joined(separator: ", ")) within an hour); look for a hook, Job or CronJob"
+            + (suspect.map { " of \($0)" } ?? " that runs `etcdctl member remove`")
     }
 
     /// The member with this ID was one of this cluster's, and is off the member list.

@@ -24,12 +24,22 @@ extension ClusterView {
         case .pending where member.isRunning: return nil
         case .pending, .probation:
             if member.observed.hasServed, member.isRunning, cannotDowngrade(member) { return nil }
+            if awaitsNode(member) { return nil }
             guard let failure = member.isRunning ? hang(of: member) : failedStart(of: member) else {
                 return nil
             }
             let why = "\(name) \(failure)"
             return .act(.rollBack(member: name, why: why), because: why)
         }
+    }
+
+    /// An autoscaler may yet add a node for the member's new Pod. That is worth waiting for while
+    /// the others serve, and the spec still asks for that Pod.
+    func awaitsNode(_ member: MemberView) -> Bool {
+        member.absence?.awaits == .node && [.pending, .probation].contains(member.update)
+            && voters.hasQuorum && record.rollout?.target.spec.pod == spec.pod
+            && !record.isLaunchedOtherwise(member.record)
+            && !hasNotServed(member, for: spec.healing.nodeTimeout)
     }
 
     /// Halts a surge whose new member fails with the rollout's configuration.

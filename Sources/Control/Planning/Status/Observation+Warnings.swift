@@ -14,6 +14,9 @@ extension Observation {
             }
         }
         if let refusal = StandbyView(self)?.refusedRestore { warnings.append(refusal) }
+        if case .read(let record) = record, let removals = record.repeatedRemovals(at: now.wall) {
+            warnings.append(removals)
+        }
         if !usersInDoubt.isEmpty {
             warnings.append(
                 "users without a valid declaration keep their access while a spec file is invalid, "

@@ -148,7 +148,10 @@ extension UserObservation {
 
     /// The requests for a user that is no longer declared. The role goes last, as it is the mark.
     package func changes(toRemove name: String) -> [UserChange] {
-        let isOwn = roles?.contains(Self.rolePrefix + name) == true && conflict(over: name) == nil
+        // A user without roles was being created.
+        let isMarked =
+            roles?.contains(Self.rolePrefix + name) == true || roles == [] && grants != nil
+        let isOwn = isMarked && conflict(over: name) == nil
         return (isOwn ? [.deleteUser] : []) + (grants == nil ? [] : [.deleteRole])
     }
 }

@@ -23,10 +23,27 @@ extension Adoption {
             || service["spec", "ports"].items.contains(where: isClientPort)
     }
 
-    package func isClientPort(_ port: Object) -> Bool {
+    package func isClientPort(_ port: Object) -> Bool { target(of: port) == clientPort }
+
+    private func target(of port: Object) -> Int? {
         let target = port["targetPort"].isNull ? port["port"] : port["targetPort"]
-        let number = target.intValue.map { Int($0) } ?? target.stringValue.flatMap { portNames[$0] }
-        return number == clientPort
+        return target.intValue.map { Int($0) } ?? target.stringValue.flatMap { portNames[$0] }
+    }
+
+    /// Says why the original release is still a danger; nil once it has been cleaned up.
+    ///
+    /// - Parameter isDeclared: The spec still has `adopt`.
+    package func warning(about services: [Object], uid: String, isDeclared: Bool) -> String? {
+        guard stage == .complete else { return nil }
+        let adopted = services.filter { $0.label(MetadataKey.adoptedBy) == uid }
+        if let release = adopted.lazy.compactMap(\.helmRelease).first {
+            return "Helm release \(release) may still have StatefulSet \(statefulSet), so `helm "
+                + "upgrade` can remove this cluster's members, and `helm uninstall` deletes its "
+                + "Services; run `\(cleanUpCommand)`"
+        }
+        guard isDeclared else { return nil }
+        return "what installed StatefulSet \(statefulSet) can start it again; run "
+            + "`\(cleanUpCommand)`"
     }
 
     /// The Service as the stage needs it. What it was before is kept in an annotation, so that one
@@ -47,12 +64,16 @@ extension Adoption {
         if service.name == headlessService, stage != .complete { return result }
         result["spec", "selector"] = .strings(objects.incarnationLabels)
         result["spec", "publishNotReadyAddresses"] = .null
-        let ports = service["spec", "ports"].items.map { port -> Object in
+        let ports = service["spec", "ports"].items.compactMap { port -> Object? in
+            // Any other port would lead nowhere, or to the agent.
+            guard isClientPort(port) else {
+                return [2379, 2380].contains(target(of: port)) ? port : nil
+            }
             var moved = port
-            if isClientPort(port), port["targetPort"] != "client" { moved["targetPort"] = 2379 }
+            if port["targetPort"] != "client" { moved["targetPort"] = 2379 }
             return moved
         }
-        if !ports.isEmpty { result["spec", "ports"] = .list(ports) }
+        result["spec", "ports"] = ports.isEmpty ? .null : .list(ports)
         if stage == .complete, service.name == record.name {
             result["metadata", "labels", MetadataKey.uid] = .string(record.uid)
         }
@@ -67,7 +88,12 @@ extension Object {
         "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
     ]
 
-    var withKeepAnnotations: Object {
+    /// The annotations with which Helm marks the objects of a release.
+    package static let helmKeys = ["meta.helm.sh/release-name", "meta.helm.sh/release-namespace"]
+
+    package var helmRelease: String? { annotations[Self.helmKeys[0]] }
+
+    package var withKeepAnnotations: Object {
         var result = self
         result["metadata", "annotations"] = .strings(
             annotations.merging(Self.keepAnnotations) { own, _ in own }
@@ -106,7 +132,7 @@ extension Object {
     }
 
     /// The JSON merge patch that turns `old` into this value.
-    func patch(from old: Object) -> Object {
+    package func patch(from old: Object) -> Object {
         guard case .map(let new) = self, case .map(let before) = old else { return self }
         var changes: [String: Object] = [:]
         for key in Set(new.keys).union(before.keys) where new[key] != before[key] {

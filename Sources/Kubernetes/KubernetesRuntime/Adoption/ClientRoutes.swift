@@ -9,6 +9,7 @@ final class ClientRoutes: Sendable {
     private struct State {
         /// What was last ensured, and when.
         var ensured: (stage: Adoption.Stage, incarnation: Int, at: Duration)?
+        var generation: Int64?
         var routedSince: Duration?
         var failure: OperatorError?
     }
@@ -17,6 +18,7 @@ final class ClientRoutes: Sendable {
     private let reader: ObjectReader
     private let applier: ObjectApplier
     private let state = Mutex(State())
+    private let lastWarning = Mutex<String?>(nil)
     /// When each change was last journaled, on the monotonic clock.
     private let journaledAt = Mutex<[String: Duration]>([:])
 
@@ -33,6 +35,9 @@ final class ClientRoutes: Sendable {
 
     var failure: OperatorError? { state.withLock { $0.failure } }
 
+    /// See `Adoption.warning`.
+    var warning: String? { lastWarning.withLock { $0 } }
+
     func ensure(_ record: ClusterRecord) async {
         guard let adoption = record.adoption, adoption.stage != .joining,
             adoption.stage != .canceled, !record.accepted.spec.paused
@@ -43,13 +48,20 @@ final class ClientRoutes: Sendable {
             known.ensured?.stage == adoption.stage
             && known.ensured?.incarnation == record.incarnation
         // Helm or Argo CD may put a selector back.
-        let interval: Duration = adoption.isActive ? .seconds(5) : .seconds(60)
-        if isSame, let last = known.ensured, now - last.at < interval { return }
+        let interval: Duration = .seconds(adoption.isActive ? 5 : warning == nil ? 60 : 15)
+        let generation = record.accepted.metadata.generation
+        if isSame, known.generation == generation, let last = known.ensured,
+            now - last.at < interval
+        {
+            return
+        }
         do throws(OperatorError) {
             let hasChanged = try await route(adoption, ClusterObjects(record, owner: context.owner))
             let since = (isSame && !hasChanged ? known.routedSince : nil) ?? now
             let ensured = (stage: adoption.stage, incarnation: record.incarnation, at: now)
-            state.withLock { $0 = State(ensured: ensured, routedSince: since) }
+            state.withLock {
+                $0 = State(ensured: ensured, generation: generation, routedSince: since)
+            }
         } catch {
             if error != known.failure { context.warn("cannot route the clients", error) }
             state.withLock { $0 = State(failure: error) }
@@ -69,6 +81,9 @@ final class ClientRoutes: Sendable {
         let (api, namespace) = (context.api, record.namespace)
         do throws(APIError) {
             let services = try await api.list(.services, namespace: namespace)
+            let isDeclared = record.accepted.spec.adopt != nil
+            let warning = adoption.warning(about: services, uid: record.uid, isDeclared: isDeclared)
+            lastWarning.withLock { $0 = warning }
             var hasChanged = false
             for service in services {
                 let desired = adoption.desired(service, objects)

@@ -65,6 +65,7 @@ final class WorkPod: Sendable {
         if known.awaySince != nil, away >= record.accepted.spec.healing.replaceAfter {
             found.longAbsence = known.absence?.message
         }
+        found.renewalAge = known.renewalAge(of: record, at: context.clocks.monotonicNow())
         found.lacksMount = missing != nil
         found.isReachable = known.isReachable
         found.mayHoldSafetyBackup = known.mayHoldSafetyBackup

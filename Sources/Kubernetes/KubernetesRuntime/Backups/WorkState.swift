@@ -33,6 +33,25 @@ struct WorkState: Sendable {
     /// The optional PVCs that did not exist when they were last read.
     var missingClaims: Set<String> = []
 
+    /// Since when the store has refused the Pod's cloud identity, on the monotonic clock.
+    var deniedSince: Duration?
+
+    /// The age at which the Pod is recreated, because a cloud identity is injected only into a new
+    /// Pod. It doubles from one Pod to the next. Nil while the identity works, or a job runs.
+    func renewalAge(of record: ClusterRecord, at now: Duration) -> Duration? {
+        let writers = record.accepted.spec.backup.continuous.isEnabled ? 1 : 0
+        guard let deniedSince, isReachable, let report, report.running.count <= writers,
+            report.fetchProgress == nil, record.reservedSeed == nil, !mayHoldSafetyBackup
+        else { return nil }
+        return min(max((now - deniedSince) / 2, .seconds(60)), .seconds(900))
+    }
+
+    func identityWarning(of record: ClusterRecord) -> String? {
+        guard deniedSince != nil else { return nil }
+        return "a corrected cloud identity reaches only a new Pod; the operator recreates Pod "
+            + "\(record.workPodName) within 15 minutes, or delete it yourself"
+    }
+
     mutating func update(
         _ new: WorkReport?,
         _ found: MemberEvidence,
@@ -54,6 +73,8 @@ struct WorkState: Sendable {
             awaySince = nil
             silentSince = nil
             absence = new.problem.map { Absence(prefix + $0, isTransient: false) }
+            let isDenied = record.accepted.spec.usesCloudIdentity && new.blamesCredentials
+            deniedSince = isDenied ? (deniedSince ?? now) : nil
             return
         }
         // Neither says anything about the PVC.
@@ -65,5 +86,26 @@ struct WorkState: Sendable {
         var cause = Absence("its agent is not responding", isTransient: false)
         if case .unreachable(let known) = evidence.volume(at: wall).state { cause = known }
         absence = Absence(prefix + cause.message, isTransient: cause.isTransient)
+    }
+}
+
+extension ClusterSpec {
+    /// Some object store has no Secret, and the work Pod has a ServiceAccount that can stand in.
+    fileprivate var usesCloudIdentity: Bool {
+        let stores = StoreSlot.allCases.flatMap { slot in
+            Backup.Service.allCases.compactMap { self[store: slot][service: $0] }
+        }
+        return (backup.serviceAccountName ?? pod.serviceAccountName) != nil
+            && stores.contains { $0.credentialsSecretRef == nil }
+    }
+}
+
+extension WorkReport {
+    /// Each provider words it differently. A wrong guess only restarts an idle Pod.
+    fileprivate var blamesCredentials: Bool {
+        let signs = ["credential", "identity", "denied", "authoriz", "permission", "forbidden"]
+        return [backups?.failure, backups?.unusable, prepared?.failure].contains { failure in
+            signs.contains { failure?.lowercased().contains($0) == true }
+        }
     }
 }

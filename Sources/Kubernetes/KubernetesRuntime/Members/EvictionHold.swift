@@ -45,7 +45,9 @@ final class EvictionHold: Sendable {
         if leaving == nil {
             // From this write on, the API server admits no eviction. An earlier one is in
             // `disruptedPods` until its Pod is terminating, so the Pods must be read afterwards.
-            let evicted = try await raiseBudget(record)["status", "disruptedPods"].fields
+            let budget: Object =
+                record.accepted.spec.hasDisruptionBudget ? try await raiseBudget(record) : .null
+            let evicted = budget["status", "disruptedPods"].fields
             for name in others where leaving == nil {
                 let pod =
                     record.member(name)?.adopted == nil
@@ -64,6 +66,7 @@ final class EvictionHold: Sendable {
 
     /// The PDB as it should be now; nil to leave it alone.
     func budgetToEnsure(_ record: ClusterRecord) async -> Object? {
+        guard record.accepted.spec.hasDisruptionBudget else { return nil }
         await resumeHold(record)
         let now = context.clocks.monotonicNow()
         if let until = state.withLock({ $0.until }), now < until { return raisedBudget(record) }

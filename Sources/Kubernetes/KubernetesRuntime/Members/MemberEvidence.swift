@@ -167,8 +167,11 @@ package struct MemberEvidence: Sendable {
             let cause = pod.message.map { " (\($0))" } ?? ""
             return Absence("its Pod has ended\(cause)", isTransient: !isPaused)
         }
-        let age = now.since(pod.creationTime ?? now)
-        guard pod.nodeName != nil else { return schedulingAbsence(of: pod, age: age) }
+        guard pod.nodeName != nil else {
+            var absence = schedulingAbsence(of: pod, age: now.since(pod.creationTime ?? now))
+            absence.awaits = .node
+            return absence
+        }
         if let down = nodeAbsence { return down }
         let container = pod.container
         if container.lastExit?.isOutOfMemory == true, silentFor < Self.shortDelay {
@@ -185,13 +188,28 @@ package struct MemberEvidence: Sendable {
             absence.blamesConfiguration = true
             return absence
         }
+        if container.lastExit?.isOfNodeRestart == true,
+            container.waitingReason != "CrashLoopBackOff"
+        {
+            var absence = possiblyLost(
+                "its Pod has not started since its node restarted; the Pod's events say whether "
+                    + "its volume is gone"
+            )
+            absence.cause = .podCannotRun
+            return absence
+        }
         if let reason = container.exit?.reason, container.restarts == 0 {
             return Absence("its container has exited (\(reason))", isTransient: true)
         }
         if let failure = container.failure { return Self.cannotRun("its container \(failure)") }
         if container.exit != nil { return Self.cannotRun("its container keeps exiting") }
-        if age < Self.startDelay { return Absence("its Pod is starting", isTransient: true) }
-        return Self.cannotRun("its Pod has not started; see the Pod's events")
+        let age = now.since(pod.scheduledTime ?? pod.creationTime ?? now)
+        var absence =
+            age < Self.startDelay
+            ? Absence("its Pod is starting", isTransient: true)
+            : Self.cannotRun("its Pod has not started; see the Pod's events")
+        absence.awaits = .volume
+        return absence
     }
 
     private func schedulingAbsence(of pod: PodView, age: Duration) -> Absence {

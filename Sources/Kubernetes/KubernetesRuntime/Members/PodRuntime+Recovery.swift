@@ -17,11 +17,19 @@ extension PodRuntime {
             isTransient: known.absence.isTransient,
             cause: known.evidence.lacksRoom ? .noRoom : nil
         )
-        if absence.isTransient { return absence }
-        absence.message +=
-            known.evidence.claim?.isUnbound == false
-            ? "; fix that, or delete \(location(of: seed)), which holds only a copy"
-            : "; it needs room for one more Pod and PVC"
+        absence.awaits = known.absence.awaits
+        if absence.isTransient || absence.cause == .noRoom && absence.awaits == .node {
+            return absence
+        }
+        let (claim, place) = (known.evidence.claim, location(of: seed))
+        if claim?.isTrashed == true {
+            absence.message +=
+                "; delete \(place) if you do not need the earlier member's data in it"
+        } else if claim?.isUnbound == false {
+            absence.message += "; fix that, or delete \(place), which holds only a copy"
+        } else {
+            absence.message += "; it needs room for one more Pod and PVC"
+        }
         return absence
     }
 

@@ -32,7 +32,7 @@ final class ClaimGrowth: Sendable {
     /// By the PVC's name.
     private let attempts = Mutex<[String: Attempt]>([:])
 
-    private let failures = Mutex<[Note]>([])
+    private let problems = Mutex<(notes: [Note], warnings: [String])>(([], []))
 
     init(_ context: ClusterContext, applier: ObjectApplier, status: StatusPublisher) {
         self.context = context
@@ -40,8 +40,10 @@ final class ClaimGrowth: Sendable {
         self.status = status
     }
 
-    /// About the expansions that the storage driver has failed.
-    var notes: [Note] { failures.withLock { $0 } }
+    /// About the expansions that the storage driver has failed, and refused ones of the spec.
+    var notes: [Note] { problems.withLock { $0.notes } }
+
+    var warnings: [String] { problems.withLock { $0.warnings } }
 
     /// Returns the expansions that have failed or are in progress, for `status.plan.objects`.
     func grow(_ demands: [Demand]) async -> [String] {
@@ -50,6 +52,7 @@ final class ClaimGrowth: Sendable {
         var current: [String: Attempt] = [:]
         var warnings: [String] = []
         var pending: [String] = []
+        var notes = demands.compactMap(Self.failure)
         for demand in demands {
             let (claim, size) = (demand.claim, demand.sizes.size(for: demand.need))
             guard demand.sizes.isEnforced, claim.canGrow(to: size) else {
@@ -69,11 +72,14 @@ final class ClaimGrowth: Sendable {
             }
             current[claim.name] = attempt
             pending += attempt.pending
-            if let refusal = attempt.refusal { warnings.append(refusal) }
+            guard let refusal = attempt.refusal else { continue }
+            warnings.append(refusal)
+            if claim.canGrow(to: demand.sizes.initial), claim.member != nil {
+                notes.append(Note(.unmet, .expansionRefused, refusal))
+            }
         }
         attempts.withLock { [current] in $0 = current }
-        failures.withLock { $0 = demands.compactMap(Self.failure) }
-        status.setVolumeWarnings(warnings)
+        problems.withLock { [notes, warnings] in $0 = (notes, warnings) }
         return pending
     }
 

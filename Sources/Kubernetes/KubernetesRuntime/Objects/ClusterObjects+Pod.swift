@@ -14,11 +14,18 @@ extension ClusterObjects {
     ]
     private static let defaultResources: Object = ["requests": ["cpu": "100m", "memory": "128Mi"]]
 
-    package func pod(of member: String, template: PodTemplate, pullPolicy: String?) -> Object {
+    /// - Parameter isPlaced: Its volume is bound, and so decides its zone.
+    package func pod(
+        of member: String,
+        template: PodTemplate,
+        pullPolicy: String?,
+        isPlaced: Bool = true
+    ) -> Object {
         let settings = template.settings
         var pod = ownedObject(member, under: settings)
         // A service mesh's sidecar would delay networking and intercept the agent's TLS.
         var labels = ["sidecar.istio.io/inject": "false"]
+        if record.objectDefaults ?? 0 >= 2 { labels["istio.io/dataplane-mode"] = "none" }
         labels.merge(settings.labels) { $1 }
         labels.merge(pod.labels) { $1 }
         labels[MetadataKey.role] = "member"
@@ -42,6 +49,10 @@ extension ClusterObjects {
         if let pullPolicy { container["imagePullPolicy"] = .string(pullPolicy) }
         customize(&container, with: settings)
         var spec = placement(settings)
+        if record.accepted.spec.zoneSpread == .required, !isPlaced {
+            spreadOverZones(&spec)
+            pod["metadata", "annotations", MetadataKey.zoneSpread] = "Required"
+        }
         spec["containers"] = .list([container] + settings.sidecars.map { Object($0) })
         spec["volumes"] = .list(volumes(of: member) + settings.volumes.map { Object($0) })
         spec["hostname"] = .string(member)
@@ -163,14 +174,30 @@ extension ClusterObjects {
             > 1
     }
 
-    /// The Pod for a platform that assigns user IDs itself; nil if the Pod's are not our default.
-    static func withoutDefaultIDs(_ pod: Object) -> Object? {
+    /// The Pod without a default that a platform's admission has refused; nil if the refusal is
+    /// about something else, or about the user's own setting.
+    static func amend(_ pod: Object, after refusal: APIError) -> Object? {
         var result = pod
-        for (key, value) in defaultIDs {
-            guard pod["spec", "securityContext", key] == value else { return nil }
-            result["spec", "securityContext", key] = .null
+        if refusal.status == 403, refusal.message.contains("security context constraint") {
+            // OpenShift admits only user IDs from the namespace's range, and assigns missing ones.
+            for (key, value) in defaultIDs {
+                guard pod["spec", "securityContext", key] == value else { return nil }
+                result["spec", "securityContext", key] = .null
+            }
+            return result
         }
-        return result
+        // GKE Autopilot admits anti-affinity only from a request of 500m.
+        guard refusal.message.contains("Autopilot minimum") else { return nil }
+        for key in ["containers", "initContainers"] where !pod["spec", key].isNull {
+            let containers = pod["spec", key].items.map { container -> Object in
+                guard container["resources"] == defaultResources else { return container }
+                var raised = container
+                raised["resources", "requests", "cpu"] = "500m"
+                return raised
+            }
+            result["spec", key] = .list(containers)
+        }
+        return result == pod ? nil : result
     }
 
     private func placement(_ settings: ClusterSpec.Pod) -> Object {
@@ -190,7 +217,7 @@ extension ClusterObjects {
         // Node affinity alone must not let two members share a node.
         guard spec["affinity", "podAntiAffinity"].isNull else { return spec }
         let byZone: Object = [
-            "weight": 100, "podAffinityTerm": term("topology.kubernetes.io/zone"),
+            "weight": 100, "podAffinityTerm": term(NodeView.zoneLabel),
         ]
         var rules: Object = [:]
         var preferred = [byZone]
@@ -202,6 +229,19 @@ extension ClusterObjects {
         rules["preferredDuringSchedulingIgnoredDuringExecution"] = .list(preferred)
         spec["affinity", "podAntiAffinity"] = rules
         return spec
+    }
+
+    private func spreadOverZones(_ spec: inout Object) {
+        let own = spec["topologySpreadConstraints"].items
+        var rule = ignoringWorkPods(term(NodeView.zoneLabel))
+        rule["maxSkew"] = 1
+        rule["whenUnsatisfiable"] = "DoNotSchedule"
+        // Kubernetes refuses a second such constraint, so the user's wins.
+        let isTaken = own.contains {
+            $0.keeping("topologyKey", "whenUnsatisfiable")
+                == rule.keeping("topologyKey", "whenUnsatisfiable")
+        }
+        if !isTaken { spec["topologySpreadConstraints"] = .list(own + [rule]) }
     }
 
     /// A work Pod has the members' labels, so a rule that keeps members apart would also keep it

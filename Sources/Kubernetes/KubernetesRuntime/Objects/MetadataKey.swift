@@ -14,6 +14,8 @@ enum MetadataKey {
     static let used = "etcd-operator.dev/used"
     /// On a Pod: `PodTemplate.fingerprint`.
     static let template = "etcd-operator.dev/template"
+    /// On a Pod that was created with the constraint of `spec.zoneSpread`.
+    static let zoneSpread = "etcd-operator.dev/zone-spread"
     /// On a PVC: the initial size and the class that the spec asked for, before Kubernetes'
     /// defaults.
     static let request = "etcd-operator.dev/request"

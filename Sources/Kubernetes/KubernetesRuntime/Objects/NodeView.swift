@@ -7,7 +7,10 @@ package struct NodeView: Hashable, Sendable {
         "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption",
     ]
 
+    static let zoneLabel = "topology.kubernetes.io/zone"
+
     let name: String
+    let zone: String?
     let isReady: Bool
     /// It is cordoned, or an autoscaler is about to drain it.
     let isDraining: Bool
@@ -18,6 +21,7 @@ package struct NodeView: Hashable, Sendable {
         let taints = Set(node["spec", "taints"].items.compactMap { $0["key"].stringValue })
         let isCordoned = node["spec", "unschedulable"].boolValue == true
         name = node.name
+        zone = node.label(Self.zoneLabel)
         isReady = node.condition("Ready")["status"].stringValue == "True"
         isDraining = isCordoned || !taints.isDisjoint(with: Self.drainTaints)
         isOutOfService = taints.contains("node.kubernetes.io/out-of-service")
@@ -26,6 +30,7 @@ package struct NodeView: Hashable, Sendable {
     /// The fields that `init` reads, which are all that is cached. A heartbeat changes none.
     package static func reduce(_ node: Object) -> Object {
         var kept: Object = ["metadata": node["metadata"].keeping("name")]
+        kept["metadata", "labels", zoneLabel] = node["metadata", "labels", zoneLabel]
         kept["spec"] = node["spec"].keeping("taints", "unschedulable")
         kept["status", "conditions"] = [node.condition("Ready").keeping("type", "status")]
         return kept

@@ -147,11 +147,8 @@ package final class ObjectApplier: Sendable {
         do throws(APIError) {
             try await api.create(.pods, pod)
         } catch {
-            // OpenShift admits only user IDs from the namespace's range, and assigns missing ones.
-            guard error.status == 403, error.message.contains("security context constraint"),
-                let unassigned = ClusterObjects.withoutDefaultIDs(pod)
-            else { throw error }
-            try await api.create(.pods, unassigned)
+            guard let amended = ClusterObjects.amend(pod, after: error) else { throw error }
+            try await create(amended)
         }
     }
 

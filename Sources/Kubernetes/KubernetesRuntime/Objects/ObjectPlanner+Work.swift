@@ -35,6 +35,9 @@ extension ObjectState {
         if pod.fingerprint != wanted.fingerprint {
             return [forWork(.deletePod(pod), "its template has changed")]
         }
+        if let limit = work.renewalAge, now.since(pod.creationTime ?? now) >= limit {
+            return [forWork(.deletePod(pod), "only a new Pod gets a corrected cloud identity")]
+        }
         var actions: [ObjectAction] = []
         if work.isReachable, !claim.wasUsed {
             actions.append(forWork(.markClaimUsed(claim), "its agent has responded"))

@@ -157,6 +157,11 @@ extension ObjectState {
         if tenant.isNew, isMisconfigured(claim, of: pod.name) {
             return "spec.storage has changed before its PVC was bound"
         }
+        if tenant.isNew, pod.nodeName == nil, claim.isUnbound,
+            pod.isSpreadOverZones != (record.accepted.spec.zoneSpread == .required)
+        {
+            return "spec.zoneSpread has changed before it was scheduled"
+        }
         // The start step replaces the other outdated Pods. A new member's does not wait for that:
         // its anti-affinity may keep the others from being scheduled.
         let canStart = pod.container.isRunning && !found.isUnusable && !tenant.isNew
@@ -252,7 +257,13 @@ extension ObjectState {
         because reason: String
     ) -> ObjectAction {
         let wanted = template(of: member, in: record)
-        let pod = objects(record).pod(of: name, template: wanted, pullPolicy: defaults.pullPolicy)
+        let claim = members[name]?.claim
+        let pod = objects(record).pod(
+            of: name,
+            template: wanted,
+            pullPolicy: defaults.pullPolicy,
+            isPlaced: claim?.isUnbound == false && claim?.isEphemeral == false
+        )
         return ObjectAction(.createPod(pod), for: name, because: reason)
     }
 

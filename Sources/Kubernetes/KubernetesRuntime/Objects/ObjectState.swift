@@ -39,6 +39,8 @@ package struct ObjectState: Sendable {
         var isReachable = false
         /// Why its agent has been unreachable for `spec.healing.replaceAfter`.
         var longAbsence: String?
+        /// See `WorkState.renewalAge`.
+        var renewalAge: Duration?
         var mayHoldSafetyBackup = true
         /// The next Pod gets a `spec.pod` that the members have not proven.
         var triesLatestSettings = false

@@ -29,6 +29,8 @@ package struct PodView: Hashable, Sendable {
         let time: String?
 
         var isOutOfMemory: Bool { reason == "OOMKilled" }
+        /// The runtime has lost track of it, so its output says nothing about the cause.
+        var isOfNodeRestart: Bool { reason == "Unknown" || reason == "ContainerStatusUnknown" }
     }
 
     static let containerName = "member"
@@ -56,6 +58,8 @@ package struct PodView: Hashable, Sendable {
     /// Why it has ended, or was evicted.
     let message: String?
     let schedulingFailure: String?
+    /// When it got its node.
+    let scheduledTime: Timestamp?
     let container: Container
     let initContainers: [Container]
 
@@ -82,7 +86,9 @@ package struct PodView: Hashable, Sendable {
         hasEnded = phase == "Failed" || phase == "Succeeded"
         isReady = !hasEnded && pod.condition("Ready")["status"].stringValue == "True"
         message = pod["status", "message"].stringValue
-        schedulingFailure = pod.condition("PodScheduled")["message"].stringValue
+        let scheduling = pod.condition("PodScheduled")
+        schedulingFailure = scheduling["message"].stringValue
+        scheduledTime = scheduling["lastTransitionTime"].stringValue.flatMap { Timestamp($0) }
         container = Container(pod["status", "containerStatuses"].item(named: Self.containerName))
         initContainers = pod["status", "initContainerStatuses"].items.map { Container($0) }
     }
@@ -100,7 +106,7 @@ package struct PodView: Hashable, Sendable {
         kept["status"] = status.keeping("phase", "podIP", "message")
         kept["status", "conditions"] = [
             pod.condition("Ready").keeping("type", "status"),
-            pod.condition("PodScheduled").keeping("type", "message"),
+            pod.condition("PodScheduled").keeping("type", "message", "lastTransitionTime"),
         ]
         for key in ["containerStatuses", "initContainerStatuses"] {
             let states: [Object] = status[key].items.map {
@@ -110,6 +116,8 @@ package struct PodView: Hashable, Sendable {
         }
         return kept
     }
+
+    var isSpreadOverZones: Bool { annotations[MetadataKey.zoneSpread] != nil }
 
     /// It is named after a member, unlike the work Pod or a user's copy of the labels.
     var isMemberPod: Bool { labels[MetadataKey.member] == name }

@@ -16,8 +16,8 @@ final class SharedObjects: Sendable {
         var failure: OperatorError?
         var externalNames: [String] = []
         var awaitsLoadBalancer = false
-        /// The cluster is known to have no NetworkPolicy.
-        var hasNoPolicy = false
+        /// The kinds of which the cluster is known to have no object.
+        var absent: Set<APIResource> = []
     }
 
     /// How soon a deleted or edited object is repaired.
@@ -60,10 +60,11 @@ final class SharedObjects: Sendable {
             if isOwn, record.accepted.spec.networkPolicy.isEnabled {
                 let policy = objects.networkPolicy(operatorNamespace: context.operatorNamespace)
                 wanted.append((.networkPolicies, policy))
-                state.withLock { $0.hasNoPolicy = false }
+
             }
         }
         if let budget { wanted.append((.disruptionBudgets, budget)) }
+        state.withLock { [wanted] in $0.absent.subtract(wanted.map(\.0)) }
         let now = context.clocks.monotonicNow()
         var first: OperatorError?
         for (resource, object) in wanted {
@@ -83,37 +84,39 @@ final class SharedObjects: Sendable {
             }
         }
         do throws(OperatorError) {
-            try await removeUnwantedPolicy(of: record)
+            let spec = record.accepted.spec
+            if !spec.hasDisruptionBudget {
+                try await remove(.disruptionBudgets, record.budgetName, of: record)
+            }
+            if !spec.networkPolicy.isEnabled {
+                try await remove(.networkPolicies, record.name, of: record)
+            }
         } catch {
             first = first ?? error
         }
         noteFailure(first, doing: "maintain the objects that the members share")
     }
 
-    private func removeUnwantedPolicy(of record: ClusterRecord) async throws(OperatorError) {
-        let spec = record.accepted.spec
-        if spec.networkPolicy.isEnabled || spec.paused || state.withLock({ $0.hasNoPolicy }) {
+    private func remove(
+        _ resource: APIResource,
+        _ name: String,
+        of record: ClusterRecord
+    ) async throws(OperatorError) {
+        if record.accepted.spec.paused || state.withLock({ $0.absent.contains(resource) }) {
             return
         }
-        let (name, namespace) = (record.name, record.namespace)
-        // A user's own policy may have this name.
-        if let found = try await reader.read(.networkPolicies, name, namespace: namespace),
+        let (api, namespace) = (context.api, record.namespace)
+        // A user's own object may have this name.
+        if let found = try await reader.read(resource, name, namespace: namespace),
             found.label(MetadataKey.uid) == record.uid
         {
-            do throws(APIError) {
-                try await context.api.delete(
-                    .networkPolicies,
-                    namespace: namespace,
-                    name: name,
-                    uid: found.uid
-                )
-            } catch {
-                throw OperatorError(.state, error.description)
+            try await requesting {
+                try await api.delete(resource, namespace: namespace, name: name, uid: found.uid)
             }
         }
         state.withLock { state in
-            state.hasNoPolicy = true
-            state.ensured[Self.key(.networkPolicies, name)] = nil
+            state.absent.insert(resource)
+            state.ensured[Self.key(resource, name)] = nil
         }
     }
 
@@ -132,11 +135,16 @@ final class SharedObjects: Sendable {
 
     private func apply(
         _ resource: APIResource,
-        _ object: Object,
+        _ wanted: Object,
         _ record: ClusterRecord
     ) async throws(OperatorError) {
         // A forced apply would take over any object with this name.
-        let existing = try await reader.find(resource, object.name, record)
+        let existing = try await reader.find(resource, wanted.name, record)
+        var object = wanted
+        // An adopted Service outlasts the EtcdCluster, which could not create it again as it is.
+        if existing?.label(MetadataKey.adoptedBy) != nil {
+            object["metadata", "ownerReferences"] = .null
+        }
         if resource == .services, object.name == record.name {
             let service = existing ?? .null
             let names = ClusterObjects(record, owner: context.owner).externalNames(of: service)

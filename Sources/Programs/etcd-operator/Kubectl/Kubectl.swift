@@ -14,11 +14,23 @@ struct Kubectl: ParsableArguments {
     @Option(help: "The kubeconfig file to use.", completion: .file())
     var kubeconfig: String?
 
+    @Option(name: .customLong("as"), help: "The user to impersonate.")
+    var user: String?
+
+    @Option(name: .customLong("as-group"), help: "A group to impersonate. Can be repeated.")
+    var groups: [String] = []
+
+    @Option(help: "How long each request of kubectl may take, such as 10s. Default: no limit.")
+    var requestTimeout: String?
+
     private var options: [String] {
         var words: [String] = []
         if let namespace { words.append("--namespace=\(namespace)") }
         if let context { words.append("--context=\(context)") }
         if let kubeconfig { words.append("--kubeconfig=\(kubeconfig)") }
+        if let user { words.append("--as=\(user)") }
+        words += groups.map { "--as-group=\($0)" }
+        if let requestTimeout { words.append("--request-timeout=\(requestTimeout)") }
         return words
     }
 
@@ -49,6 +61,30 @@ struct Kubectl: ParsableArguments {
     /// `.null` if the object does not exist.
     func get(_ kind: String, _ name: String) throws -> Object {
         try object(["get", "\(kind)/\(name)", "--ignore-not-found"])
+    }
+
+    /// Merges a patch into an object, and leaves the changed fields without an owner. Otherwise
+    /// the next `helm upgrade` or server-side apply that sets them would end in a conflict.
+    func edit(_ target: String, _ patch: Object) throws {
+        let manager = "kubectl-etcd-operator"
+        let command = ["patch", target, "--field-manager=\(manager)", "--show-managed-fields"]
+        let edited = try object(command + ["--type=merge", "--patch=\(patch.json)"])
+        let owners = edited["metadata", "managedFields"].items
+        guard let index = owners.firstIndex(where: { $0["manager"].stringValue == manager }) else {
+            return
+        }
+        let path = "/metadata/managedFields/\(index)"
+        let removal: Object = [
+            ["op": "test", "path": "\(path)/manager", "value": .string(manager)],
+            ["op": "remove", "path": .string(path)],
+        ]
+        do {
+            _ = try object(command + ["--type=json", "--patch=\(removal.json)"])
+        } catch {
+            Terminal.standardError.write(
+                "warning: the edit is made, but the next apply may need --force-conflicts\n"
+            )
+        }
     }
 
     /// Calls `check` every second until it returns nil instead of what it waits for, and reports

@@ -20,6 +20,8 @@ struct PluginAdopt: AsyncParsableCommand {
               kubectl etcd-operator adopt statefulset/etcd --plan
               # Print the manifests, for Git
               kubectl etcd-operator adopt statefulset/etcd --dry-run
+              # Afterwards, retire the old release
+              kubectl etcd-operator adopt statefulset/etcd --clean-up
             """
     )
 
@@ -29,7 +31,7 @@ struct PluginAdopt: AsyncParsableCommand {
     @Flag(help: "Print what was found and what would happen, and change nothing.")
     var plan = false
 
-    @Flag(help: "Print the manifests instead of applying them.")
+    @Flag(help: "Print the manifests, or the steps of --clean-up, and change nothing.")
     var dryRun = false
 
     @Flag(help: "Stop once the new members have joined, before any Service changes.")
@@ -37,6 +39,9 @@ struct PluginAdopt: AsyncParsableCommand {
 
     @Flag(help: "Undo an adoption, unless an original member has left.")
     var cancel = false
+
+    @Flag(help: "After the adoption, remove what can harm the cluster. No PVC is deleted.")
+    var cleanUp = false
 
     @Option(help: "The name of the EtcdCluster. Default: the StatefulSet's.")
     var name: String?
@@ -81,6 +86,13 @@ struct PluginAdopt: AsyncParsableCommand {
                 "--plan, --dry-run and --cancel exclude each other, and --cancel excludes --hold"
             )
         }
+        let settings: [Any?] = [
+            replicas, etcdImage, caSecret, clientSecret, rootPasswordSecret, operatorServiceAccount,
+            timeout,
+        ]
+        if cleanUp, plan || hold || cancel || settings.contains(where: { $0 != nil }) {
+            throw ValidationError("--clean-up goes only with --dry-run and --name")
+        }
         try Plugin.reject(
             "--etcd-version",
             if: etcdVersion != nil && etcdImage == nil,
@@ -92,6 +104,10 @@ struct PluginAdopt: AsyncParsableCommand {
         let limit = try timeout.map { try duration($0, option: "--timeout") }
         let source = try statefulSetName()
         let clusters = try kubectl.object(["get", ServedCluster.kind])["items"].items
+        if cleanUp {
+            let named = clusters.filter { name ?? $0.name == $0.name }
+            return try await PluginCleanUp(of: source, among: named, kubectl).run(dryRun: dryRun)
+        }
         let begun = clusters.first { $0["spec", "adopt", "statefulSet"].stringValue == source }
         let cluster = begun?.name ?? name ?? source
         if let begun {
@@ -202,7 +218,7 @@ struct PluginAdopt: AsyncParsableCommand {
     private func show(_ manifests: [FieldTree], of plan: AdoptionPlan) {
         Terminal.standardOutput.write(manifests.map(\.yaml).joined(separator: "---\n"))
         let notes =
-            plan.omitted.map { "not carried over: \($0)" } + plan.warnings
+            plan.omitted.map { "not carried over: \($0)" } + plan.neighbors + plan.warnings
             + plan.secrets.map { "Secret \($0.name) holds a private key; keep it out of Git" }
         for note in notes { Terminal.standardError.write("warning: \(note.escapingControls())\n") }
     }
@@ -211,7 +227,8 @@ struct PluginAdopt: AsyncParsableCommand {
         let steps = plan.steps.enumerated().map { "\($0.offset + 1). \($0.element)" }
         let sections: KeyValuePairs = [
             "Found": plan.found, "Not carried over": plan.omitted, "Steps": steps,
-            "What clients will notice": plan.effects, "Warnings": plan.warnings,
+            "What clients will notice": plan.effects, "Beside the StatefulSet": plan.neighbors,
+            "Warnings": plan.warnings,
         ]
         let layout = Layout(width: nil)
         return sections.filter { !$0.value.isEmpty }.map { title, lines in
@@ -239,8 +256,7 @@ struct PluginAdopt: AsyncParsableCommand {
             throw CommandFailure(.unsafe, "cannot cancel: original members have left")
         }
         let patch: Object = ["spec": ["adopt": ["action": .string(action.rawValue)]]]
-        let resource = "\(ServedCluster.kind)/\(cluster.name)"
-        _ = try kubectl.object(["patch", resource, "--type=merge", "--patch=\(patch.json)"])
+        try kubectl.edit("\(ServedCluster.kind)/\(cluster.name)", patch)
     }
 
     /// Returns what to wait for; nil once the action has been carried out.

@@ -171,7 +171,9 @@ final class PluginFleetUpgrade {
         return UpgradeState(
             record,
             try served.rolloutProgress(record),
-            restartedAt: served.object["spec", "restartedAt"].stringValue,
+            restartedAt: record.restartedAt(
+                declared: served.object["spec", "restartedAt"].stringValue
+            ),
             isCurrent: { MemberImages(program: $0.program).agent == image }
         )
     }

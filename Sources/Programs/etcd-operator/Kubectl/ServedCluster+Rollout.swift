@@ -26,7 +26,8 @@ extension ServedCluster {
         // The status can carry a generation that the operator has read but failed to save.
         let declared = object["spec"]
         let accepted = record.accepted.spec
-        guard declared["restartedAt"].stringValue == accepted.restartedAt,
+        let restartedAt = record.restartedAt(declared: declared["restartedAt"].stringValue)
+        guard restartedAt == accepted.restartedAt,
             declared["restore", "id"].stringValue == accepted.restore?.id
         else { return unread }
         record.accepted.metadata.generation = generation

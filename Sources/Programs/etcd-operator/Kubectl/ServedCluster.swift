@@ -173,9 +173,7 @@ struct ServedCluster {
     ///   - label: Replaces that name.
     func patch(spec: Object, dryRun: Bool, outcome: String, shownAs label: String? = nil) throws {
         guard dryRun else {
-            let patch: Object = ["spec": spec]
-            let target = "\(Self.kind)/\(object.name)"
-            _ = try kubectl.object(["patch", target, "--type=merge", "--patch=\(patch.json)"])
+            try kubectl.edit("\(Self.kind)/\(object.name)", ["spec": spec])
             Terminal.standardOutput.write("\(label ?? name.name) \(outcome)\n")
             return
         }

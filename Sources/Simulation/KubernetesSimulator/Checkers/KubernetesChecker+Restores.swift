@@ -6,6 +6,7 @@ import SimulationKit
 /// A restore runs once, skips the old cluster's revisions, and saves the data that it replaces.
 extension KubernetesChecker {
     func operatorPlanned(_ plan: Plan) {
+        checkPatience(of: plan)
         for step in plan.steps {
             switch step {
             case .rebuild(.makeRoom): world.stage.count(.roomMade)

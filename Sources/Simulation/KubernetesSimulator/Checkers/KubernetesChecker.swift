@@ -13,8 +13,9 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let restores = "a restore can be undone, and reuses no revision"
     static let convergence = "convergence"
     static let adoption = "an adoption keeps clients' names, and can be undone"
+    static let patience = "a late node or volume is waited for"
     static let allNames = [
-        oneCluster, neededClaims, quorum, durability, restores, adoption, convergence,
+        oneCluster, neededClaims, quorum, durability, restores, adoption, patience, convergence,
     ]
 
     unowned let world: KubernetesWorld
@@ -22,6 +23,10 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     var disrupted: [UInt64: String] = [:]
     /// Until then, a disruption may rest on a readiness that a fault has outdated.
     var excusedUntil = 0
+
+    /// When each member last served, and since when it had without a break.
+    var servedAt: [String: Int] = [:]
+    var servingSince: [String: Int] = [:]
 
     /// What the work Pod has kept, by the restore's ID.
     var safetyBackups: [String: [String: String]] = [:]

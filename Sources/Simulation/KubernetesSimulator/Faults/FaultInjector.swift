@@ -72,6 +72,13 @@ final class FaultInjector {
             world.podQuota = world.store.all(.pods).count
             world.note(.fault, "a quota allows \(world.podQuota) Pods")
             world.faultEnds[fault] = world.stage.now + seconds(30...200, &generator)
+        case .lateNode, .lateVolume:
+            // One wait must not run into the next, which would outlast the operator's patience.
+            let last = max(world.faultEnds[.lateNode] ?? 0, world.faultEnds[.lateVolume] ?? 0)
+            guard last == 0 || world.stage.now > last + 60_000_000 else { return false }
+            let length = seconds(30...120, &generator)
+            world.note(.fault, "\(fault.rawValue) for \(length / 1_000_000)s")
+            world.faultEnds[fault] = world.stage.now + length
         case .replacement:
             let ids: [EtcdMemberID] = (world.record?.members ?? []).compactMap { $0.id }
             if ids.isEmpty { return false }

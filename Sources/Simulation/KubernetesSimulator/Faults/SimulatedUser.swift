@@ -12,6 +12,9 @@ final class SimulatedUser {
     /// The key of a Pod label, whose change recreates the Pods.
     static let revisionLabel = "revision"
 
+    /// In seconds.
+    static let nodeTimeout = 180
+
     private unowned let world: KubernetesWorld
     var replicas: Int
     /// A flag, whose change restarts the members in their Pods.
@@ -40,6 +43,7 @@ final class SimulatedUser {
         spec["healing", "unhealthyAfter"] = .string("\(options.unhealthyAfter)s")
         spec["healing", "replaceAfter"] = .string("\(options.replaceAfter)s")
         spec["healing", "learnerTimeout"] = "120s"
+        spec["healing", "nodeTimeout"] = .string("\(Self.nodeTimeout)s")
         spec["healing", "quorumLoss", "after"] = .string("\(options.quorumLossAfter)s")
         if options.originals > 0 {
             spec["adopt", "statefulSet"] = .string(SimulatedStatefulSet.name)
@@ -102,6 +106,12 @@ final class SimulatedUser {
             process.kill("because the user restarts it")
         }
         finishDeletions()
+        // A record that was rolled back gives a seed the name of an earlier member.
+        for claim in world.store.all(.claims)
+        where world.status?.plan?.reason.contains("delete PVC \(claim.name) if you") == true {
+            world.note(.ask, "the user deletes the trashed PVC \(claim.name)")
+            world.store.delete(.claims, claim.name)
+        }
         guard let record = world.record else { return }
         declareLostMembers(of: record)
         if action == .hold || action == .cancel && record.adoption?.stage == .retiring {

@@ -8,6 +8,8 @@ import SimulationKit
 extension KubernetesWorld {
     /// A silent node stays Ready for this long.
     static let nodeGracePeriod = 40_000_000
+    /// The scheduler's message during `Fault.lateNode`.
+    static let noRoom = "Insufficient cpu"
 
     func runControlPlane() {
         for node in nodes { monitor(node) }
@@ -103,8 +105,9 @@ extension KubernetesWorld {
             if let home = bound?.node { return candidate === home }
             return pod.name == Self.workPodName || !hasVolumeInUse(candidate)
         }
-        if candidates.isEmpty {
-            let condition: Object = ["type": "PodScheduled", "message": "no node is available"]
+        if candidates.isEmpty || isActive(.lateNode) {
+            let message = candidates.isEmpty ? "no node is available" : Self.noRoom
+            let condition: Object = ["type": "PodScheduled", "message": .string(message)]
             store.edit(.pods, pod.name) { $0["status", "conditions"] = .list([condition]) }
             return
         }

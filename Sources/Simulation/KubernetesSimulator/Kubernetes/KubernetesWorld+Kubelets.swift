@@ -58,6 +58,7 @@ extension KubernetesWorld {
             let replica = process.replica, leader(ofServingVoter: replica) != nil
         {
             running.readyAt = stage.now
+            checker.memberServes(pod.name)
         }
         var isReady = false
         if let time = running.readyAt { isReady = stage.now - time < Self.readinessDelay }
@@ -68,7 +69,7 @@ extension KubernetesWorld {
 
     private func startContainer(of pod: Object, on node: SimulatedNode) {
         var state: Object = ["name": "member"]
-        guard let volume = mountableVolume(of: pod) else {
+        guard let volume = mountableVolume(of: pod), !awaitsVolume(pod) else {
             state["state", "waiting", "reason"] = "ContainerCreating"
             if pod.phase == "Running" { state["lastState", "terminated", "reason"] = "Error" }
             store.edit(.pods, pod.name) { stored in
@@ -89,6 +90,8 @@ extension KubernetesWorld {
             stored.setReady(false)
         }
     }
+
+    func awaitsVolume(_ pod: Object) -> Bool { isActive(.lateVolume) && pod.phase != "Running" }
 
     /// Attachment is exclusive, as the runtime requires of a storage class.
     private func mountableVolume(of pod: Object) -> SimulatedVolume? {

@@ -26,7 +26,8 @@ extension Site {
         for (name, applied) in appliedUsers.sorted(by: { $0.key < $1.key }) {
             let restored = state.access(of: name)
             if restored.user == nil { stage.count(.outdatedUserLeftOut) }
-            guard restored.user != nil, restored != applied else { continue }
+            // A user without roles has no access.
+            guard restored.user?.roles.isEmpty == false, restored != applied else { continue }
             report(SiteChecker.access, "a restore brought back an outdated account of \(name)")
         }
     }

@@ -138,6 +138,10 @@ package enum Fault: String, CaseIterable, Sendable {
     case recordRollback
     /// A ResourceQuota allows no more Pods than there are.
     case podQuota
+    /// New Pods fit no node until an autoscaler has added one.
+    case lateNode
+    /// New Pods wait for their volumes to be detached from a vanished node.
+    case lateVolume
 
     // What happens in both worlds of the operator.
 

@@ -7,3 +7,6 @@ replicas: 3
 image: ""
 # For bitnami: an RSA key.
 jwtKey: ""
+# For bitnami: a hook that removes unknown members before an upgrade, a preStop hook that removes
+# the Pod's own member, and a CronJob.
+hooks: false

@@ -62,10 +62,20 @@ extension ClusterView {
         var absence = found
         if reserved.stoppedFor == restore {
             absence.message += "; it did not run with the members stopped either, so they are back"
-        } else if absence.cause == .noRoom {
+        } else if absence.cause == .noRoom || absence.awaits == .node {
             let waited = seen.now.wall.since(reserved.at)
-            if record.replaced == nil, waited >= Self.roomDelay || waited < .zero { return nil }
-            absence.isTransient = true
+            let limit = absence.awaits == .node ? spec.healing.nodeTimeout : Self.roomDelay
+            let isOver = waited >= limit || waited < .zero
+            if isOver, absence.cause == .noRoom, record.replaced == nil { return nil }
+            absence.isTransient = !isOver || absence.cause == .noRoom
+            if absence.awaits == .node, !isOver {
+                absence.message += "; an autoscaler has \(limit.text) to add a node"
+                if absence.cause == .noRoom {
+                    absence.message +=
+                        ", and then the members are stopped to make room (lower "
+                        + "spec.healing.nodeTimeout to do that sooner)"
+                }
+            }
         }
         noteDelay(of: restore, by: absence, &findings)
         return []

@@ -81,6 +81,17 @@ spec:
                 fi
               fi
               exec etcd
+          {{- if .Values.hooks }}
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -ec
+                  - |
+                    ctl="etcdctl --endpoints=etcd:2379 --user=root:legacy-password"
+                    $ctl member remove "$($ctl member list | grep ", $POD_NAME," | grep -o '^[0-9a-f]*')"
+          {{- end }}
           readinessProbe: {httpGet: {path: /health, port: 2379}, periodSeconds: 2}
           {{- else if eq $shape "kamaji" }}
           command:

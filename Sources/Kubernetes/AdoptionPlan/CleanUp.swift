@@ -1,0 +1,175 @@
+import ClusterAPI
+package import Controller
+package import KubernetesAPI
+import KubernetesRuntime
+package import Planning
+
+/// What makes the release of an adopted StatefulSet harmless. It deletes no PVC, no Service, and no
+/// Secret but Helm's own.
+package struct CleanUp: Sendable {
+    package struct Step: Sendable, CustomStringConvertible {
+        package let resource: APIResource
+        package let name: String
+        /// A merge patch; nil to delete the object.
+        package var patch: Object?
+        var purpose = ""
+
+        package var description: String {
+            "\(patch == nil ? "delete" : "patch") \(resource.kind) \(name)\(purpose)"
+        }
+    }
+
+    /// In an order after each step of which the rest can be planned again.
+    package private(set) var steps: [Step] = []
+    /// What stays, and why.
+    package private(set) var notes: [String] = []
+    /// What the user must do after the steps, before another clean-up can finish.
+    package private(set) var obstacle: OperatorError?
+
+    package static func make(
+        after adoption: Adoption,
+        of record: ClusterRecord,
+        api: any APIServer
+    ) async throws -> CleanUp {
+        let namespace = Namespace(name: record.namespace, api: api)
+        let services = try await namespace.list(.services)
+            .filter { $0.label("etcd-operator.dev/adopted-by") == record.uid }
+        let release = try await OriginalRelease(of: adoption, services: services, in: namespace)
+        var plan = CleanUp()
+        let claims = try await plan.protectClaims(of: release)
+        plan.obstacle = Self.obstacle(in: release, services)
+        if plan.obstacle != nil { return plan }
+        try await plan.deleteObjects(of: release, record)
+        // These marks end the status's warning, so they go after all that it is about.
+        for service in services where service.helmRelease != nil {
+            let marks = Dictionary(uniqueKeysWithValues: Object.helmKeys.map { ($0, Object.null) })
+            let patch: Object = ["metadata": ["annotations": .map(marks)]]
+            plan.patch(.services, service.name, patch, "to take it from Helm")
+        }
+        try await plan.endAdoption(of: record, in: namespace)
+        plan.notes += claims.map {
+            "PVC \($0) stays; delete it once you have a backup of \(record.name)"
+        }
+        return plan
+    }
+
+    private static func obstacle(in release: OriginalRelease, _ services: [Object])
+        -> OperatorError?
+    {
+        let name = release.adoption.statefulSet
+        guard let helm = release.name, release.isShared,
+            release.helm?.has(statefulSet: name) == true
+        else {
+            guard release.isUnderGitOps else { return nil }
+            return OperatorError(
+                .refused,
+                "a controller manages StatefulSet \(name), and would create it again",
+                remedy: "have it delete the StatefulSet, but not the Services and Secrets, and run "
+                    + "this command again"
+            )
+        }
+        let service =
+            services.first { $0.name != release.adoption.headlessService } ?? services.first
+        return OperatorError(
+            .refused,
+            "Helm release \(helm) also runs an application, and still has StatefulSet \(name)",
+            remedy: "in one `helm upgrade`, turn its etcd off and set its external etcd to Service "
+                + "\(service?.name ?? name), as the manual's page Migrate shows; then run this "
+                + "command again"
+        )
+    }
+
+    /// Keeps Helm and the garbage collector from deleting the PVCs, and returns their names.
+    private mutating func protectClaims(of release: OriginalRelease) async throws -> [String] {
+        let name = release.adoption.statefulSet
+        let owned = Set(try await release.objects(.claims).map(\.name))
+        var kept: [String] = []
+        for claim in try await release.namespace.list(.claims) {
+            let owners = claim["metadata", "ownerReferences"].items
+            let others = owners.filter {
+                $0["kind"] != "StatefulSet" || $0["name"].stringValue != name
+            }
+            let isData = release.adoption.members.contains { claim.name.hasSuffix("-\($0.name)") }
+            guard isData || owned.contains(claim.name) || others != owners else { continue }
+            kept.append(claim.name)
+            var safe = claim.helmRelease == nil ? claim : claim.withKeepAnnotations
+            if others != owners { safe["metadata", "ownerReferences"] = .list(others) }
+            if safe != claim { patch(.claims, claim.name, safe.patch(from: claim), "to keep it") }
+        }
+        return kept
+    }
+
+    private mutating func deleteObjects(of release: OriginalRelease, _ record: ClusterRecord)
+        async throws
+    {
+        for job in try await release.objects(OriginalRelease.cronJobs) {
+            if job.mountsClaim, !record.accepted.spec.backup.store.isThere {
+                notes.append(
+                    "CronJob \(job.name) stays, as it may take the only backups; set spec.backup, "
+                        + "and delete it"
+                )
+            } else {
+                steps.append(Step(resource: OriginalRelease.cronJobs, name: job.name))
+            }
+        }
+        // A failed hook is retried. The Jobs of a CronJob go with it.
+        for job in try await release.objects(OriginalRelease.jobs)
+        where job["metadata", "ownerReferences"].items.isEmpty {
+            steps.append(Step(resource: OriginalRelease.jobs, name: job.name))
+        }
+        // A policy that selects other Pods, or all, is still in force.
+        let policies = try await release.objects(.networkPolicies).filter {
+            let selector = $0["spec", "podSelector"]
+            return !selector["matchLabels"].fields.isEmpty && release.selectsPods(selector)
+        }
+        steps += policies.map { Step(resource: .networkPolicies, name: $0.name) }
+        if !policies.isEmpty, !record.accepted.spec.networkPolicy.isEnabled {
+            notes.append("no NetworkPolicy covers the members; set spec.networkPolicy for one")
+        }
+        for resource in [.disruptionBudgets] + OriginalRelease.monitors {
+            steps += try await release.objects(resource).map {
+                Step(resource: resource, name: $0.name)
+            }
+        }
+        if let statefulSet = release.statefulSet {
+            steps.append(Step(resource: .statefulSets, name: statefulSet.name))
+        }
+        guard let name = release.name else { return }
+        if release.isShared {
+            return notes.append("do not roll release \(name) back to a revision with its own etcd")
+        }
+        steps += (release.helm?.secrets ?? []).map {
+            Step(resource: .secrets, name: $0, purpose: ", so that Helm forgets release \(name)")
+        }
+    }
+
+    private mutating func endAdoption(of record: ClusterRecord, in namespace: Namespace)
+        async throws
+    {
+        if record.accepted.spec.adopt != nil {
+            let removal: Object = ["spec": .map(["adopt": .null])]
+            patch(.etcdClusters, record.name, removal, "to remove spec.adopt")
+        }
+        for kind in ["RoleBinding", "Role"] {
+            let plural = kind.lowercased() + "s"
+            let resource = APIResource(
+                group: "rbac.authorization.k8s.io",
+                plural: plural,
+                kind: kind
+            )
+            guard let found = try await namespace.get(resource, "\(record.name)-adoption") else {
+                continue
+            }
+            steps.append(Step(resource: resource, name: found.name))
+        }
+    }
+
+    private mutating func patch(
+        _ resource: APIResource,
+        _ name: String,
+        _ patch: Object,
+        _ purpose: String
+    ) {
+        steps.append(Step(resource: resource, name: name, patch: patch, purpose: " \(purpose)"))
+    }
+}

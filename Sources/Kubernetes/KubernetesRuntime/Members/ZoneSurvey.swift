@@ -1,0 +1,56 @@
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Planning
+import Synchronization
+
+/// Finds the members' zones, and whether one zone's failure would needlessly cost the quorum.
+package final class ZoneSurvey: Sendable {
+    /// There may be thousands of nodes, and hundreds of clusters.
+    private static let interval = Duration.seconds(60)
+
+    private let context: ClusterContext
+    private let reader: ObjectReader
+    private let counted = Mutex<(zones: Int, at: Duration)?>(nil)
+
+    init(_ context: ClusterContext) {
+        self.context = context
+        reader = ObjectReader(context: context)
+    }
+
+    /// The zones are by member; one without a node or a zone is left out.
+    func survey(_ record: ClusterRecord) -> (zones: [String: String], warning: String?) {
+        var zones: [String: String] = [:]
+        for pod in reader.cachedPods(of: record) {
+            zones[pod.name] = reader.cachedNode(of: pod)?.zone
+        }
+        let voters = record.voters.compactMap { zones[$0.name] }
+        let spec = record.accepted.spec
+        guard voters.count == spec.replicas, spec.pod.nodeSelector[NodeView.zoneLabel] == nil
+        else { return (zones, nil) }
+        return (zones, Self.warning(forVotersIn: voters, of: zoneCount))
+    }
+
+    /// - Parameter available: The number of zones that have nodes.
+    package static func warning(forVotersIn zones: [String], of available: @autoclosure () -> Int)
+        -> String?
+    {
+        let groups = Dictionary(grouping: zones, by: \.self).mapValues(\.count)
+        guard zones.count > 1,
+            let (zone, held) = groups.first(where: { $0.value >= VoterSet.quorum(of: zones.count) })
+        else { return nil }
+        let count = max(available(), groups.count)
+        guard held > (zones.count + count - 1) / count else { return nil }
+        return "zone \(zone) holds \(held) of \(zones.count) members, and so the quorum, although "
+            + "there are \(count) zones; set spec.zoneSpread to Required, and move a member with "
+            + "`kubectl etcd-operator replace`"
+    }
+
+    private var zoneCount: Int {
+        let now = context.clocks.monotonicNow()
+        if let last = counted.withLock({ $0 }), now - last.at < Self.interval { return last.zones }
+        let count = Set(context.nodes().compactMap { $0.label(NodeView.zoneLabel) }).count
+        counted.withLock { $0 = (count, now) }
+        return count
+    }
+}
