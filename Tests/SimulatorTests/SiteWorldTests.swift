@@ -16,8 +16,9 @@ import Testing
     }
 
     /// A standby is sent to a timeline with a gap; a member joins a cluster whose version has risen
-    /// during a rollout; a source's new timeline is not encrypted.
-    @Test(arguments: ["7700131", "7700275", "7700303"])
+    /// during a rollout; a source's new timeline is not encrypted; a restore runs while a user's
+    /// file is being written; a restored cluster is lost before it starts.
+    @Test(arguments: ["7700131", "7700275", "7700303", "15500288", "15500225"])
     func `rare combinations break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }

@@ -1,13 +1,13 @@
-import Backup
+package import Backup
 import ClusterAPI
 import Controller
-import Planning
+package import Planning
 
 /// What the last complete listing of a standby's source showed, stored as `restore/survey.json`.
 ///
 /// A store may hold hundreds of thousands of segments. So between surveys, only the timelines, the
 /// full backups and the segments after the standby's data are listed.
-struct StandbySurvey: Codable {
+package struct StandbySurvey: Codable {
     /// Only a survey shows that a replaced cluster is still written, so a small store gets more.
     private static let interval = Duration.seconds(30)...Duration.seconds(600)
 
@@ -36,7 +36,7 @@ struct StandbySurvey: Codable {
     var nextListing: Timestamp?
 
     /// Nil if it takes a new survey to tell. A promotion always makes one.
-    mutating func course(
+    package mutating func course(
         for order: StandbyOrder,
         in series: BackupSeries
     ) throws(StoreError) -> StandbyCourse? {

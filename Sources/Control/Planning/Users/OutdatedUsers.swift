@@ -28,8 +28,11 @@ extension Observation {
     /// away. Those that are declared are created again once the cluster serves. Sorted.
     package func outdatedUsers(in restore: PreparedRestore) -> [String] {
         guard case .read(let record) = record, let snapshot = restore.users else { return [] }
-        let withdrawn = Set(snapshot.declared).subtracting(users.all.map(\.name))
-            .filter { users.isSurelyUndeclared($0) && record.mayDelete(user: $0) }
+        let withdrawn = Set(snapshot.declared).subtracting(users.all.map(\.name)).filter { name in
+            // While some declarations cannot be read, the record says whom they may declare.
+            let isForgotten = record.phase == .bootstrapped && record.users?[name] == nil
+            return (users.isSurelyUndeclared(name) || isForgotten) && record.mayDelete(user: name)
+        }
         // A user with an invalid declaration could not be created again.
         let changed = users.valid.map(\.name).filter { name in
             guard let since = users.unchangedSince[name] else {

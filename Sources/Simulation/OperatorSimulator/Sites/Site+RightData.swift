@@ -43,6 +43,7 @@ extension Site {
 
     /// A timeline that a restore or promotion began is never given up for the one before.
     private func checkRecovered(_ data: Replica.Story, asOf time: Int, _ id: String) {
+        if isUnstartedRestore(data) { return }
         // The status says that a store was out of reach, and that newer data may be there.
         let hadOutage = buckets.contains { $0.downUntil > time - 60_000_000 }
         for timeline in timeline?.line ?? [] {
@@ -69,6 +70,7 @@ extension Site {
         asOf time: Int,
         hasCaveat: Bool
     ) {
+        if source.isUnstartedRestore(data) { return }
         for timeline in source.timeline?.line ?? [] {
             let saved = stores.compactMap { $0.lastSaved(of: timeline, asOf: time) }.max()
             if timeline.held(data, since: hasCaveat ? 0 : saved ?? 0) { return }
@@ -86,6 +88,11 @@ extension Site {
         }
         let text = "the promotion brought revision \(data.revision), and did not say what it lacks"
         report(SiteChecker.data, text)
+    }
+
+    /// The user has asked for this data, and its timeline has begun, although no member ran on it.
+    private func isUnstartedRestore(_ data: Replica.Story) -> Bool {
+        unstartedRestores.contains { seeds[$0]?.hash == data.hash }
     }
 
     func hasSavedChange(since start: Int, asOf time: Int) -> Bool {

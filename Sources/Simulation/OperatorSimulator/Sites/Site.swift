@@ -23,6 +23,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var timeline: TrueTimeline?
     /// The data that each seed was built from, by cluster ID.
     var seeds: [UInt64: Replica.Story] = [:]
+    /// The IDs of those that a requested restore has switched to, and that have never run.
+    var unstartedRestores: Set<UInt64> = []
     /// The spec asked for authentication when the last seed took over.
     var seedNeedsAuthentication = false
     /// The restores and rewinds that were asked for, by ID.
@@ -140,6 +142,12 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     }
 
     func decides(_ plan: Plan, _ seen: Observation) {
+        if case .read(let record) = seen.record, let id = UInt64(record.clusterID, radix: 16),
+            seeds[id] != nil, world.history.timelines[id] == nil,
+            requests[record.restores?.last?.id ?? ""] != nil
+        {
+            unstartedRestores.insert(id)
+        }
         for case .rebuild(let step) in plan.steps {
             switch step {
             case .promoteStandby where seen.members.first?.directory == .intact: continue
@@ -170,6 +178,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         } else if timeline != nil || source != nil {
             report(SiteChecker.data, "an empty cluster took the place of one with data")
         }
+        unstartedRestores = []
         let lineage = machine.record?.lineage ?? ""
         timeline = TrueTimeline(
             replica,
