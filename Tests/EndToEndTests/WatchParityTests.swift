@@ -134,7 +134,10 @@ extension EndToEndTests {
                     try await server.control(["put", "p/7", "then"])
                     try await eventually("events") { watch.output.contains("then") }
                     lines.write(Data("progress\n".utf8))
-                    try await eventually("progress") { watch.output.contains("notify: 11") }
+                    // Each of the two watches prints it.
+                    try await eventually("progress") {
+                        watch.output.ranges(of: "notify: 11\n").count == 2
+                    }
                     return watch.output
                 }
                 #expect(outputs[0] == outputs[1])
