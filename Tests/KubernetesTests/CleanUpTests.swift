@@ -51,7 +51,7 @@ import Testing
                 $0["spec", "podSelector", "matchLabels"] = .strings(Self.labels)
             }
             add("NetworkPolicy", "deny-all")
-            objects["CronJob"]?.append(["metadata": ["name": "somebody-elses"]])
+            objects["CronJob"]?.append(["metadata": ["name": "unrelated"]])
         }
 
         mutating func add(_ kind: String, _ name: String, _ edit: (inout Object) -> Void = { _ in })

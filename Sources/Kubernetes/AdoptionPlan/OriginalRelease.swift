@@ -48,7 +48,7 @@ struct OriginalRelease {
         }
     }
 
-    /// In doubt, an object is somebody else's.
+    /// False unless its labels or Helm's annotation tie the object to the release.
     private func owns(_ object: Object) -> Bool {
         guard object.label("etcd-operator.dev/uid") == nil else { return false }
         let keys = ["app.kubernetes.io/name", "app.kubernetes.io/instance"]
