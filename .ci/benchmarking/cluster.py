@@ -3,21 +3,19 @@
 import contextlib
 import os
 import shutil
-import socket
 import subprocess
 import time
-from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from . import Failed
-from .rpc import Connection, Message, field
+from . import MIB, Failed, processes, traffic
+from .commands import Command, daemon, last_lines, output_of, started
+from .network import create_certificate, is_free
+from .rpc import Connection, Endpoint, Message, field, tls_context
+from .servers import Server
 
 PORTS_PER_MEMBER = 3
-MAX_TXN_OPS = 128
-# Without the variables that would configure etcd or etcdctl, or tune the Go runtime.
-ENVIRONMENT = {"PATH": os.environ.get("PATH", os.defpath)}
 
 
 @dataclass(frozen=True)
@@ -26,25 +24,27 @@ class Setup:
 
     scratch: Path
     first_port: int
-    tls: bool
-    benchmark: Path
-    etcdctl: Path
+    tls: bool = False
+    benchmark: Path = Path("benchmark")
+    etcdctl: Path = Path("etcdctl")
     quota: int = 8 << 30
     # Seconds that a member may take to respond, and half of it to start.
     timeout: float = 60
+
+    def __post_init__(self) -> None:
+        if self.tls:
+            create_certificate(self.scratch)
 
     @property
     def certificate(self) -> Path | None:
         return self.scratch / "tls.crt" if self.tls else None
 
-    def create_certificate(self) -> None:
-        """One self-signed certificate is the CA and identifies every member."""
-        command = ["openssl", "req", "-x509", "-newkey", "ec", "-nodes", "-days", "2"]
-        command += ["-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/CN=benchmark"]
-        command += ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "tls.key"]
-        subprocess.run(
-            [*command, "-out", "tls.crt"], cwd=self.scratch, check=True, capture_output=True
-        )
+    def endpoint(self, port: int) -> Endpoint:
+        tls = tls_context(self.certificate) if self.certificate else None
+        return Endpoint(port, tls=tls, timeout=self.timeout)
+
+    def data_directory(self, port: int) -> Path:
+        return self.scratch / "cluster" / f"m{port}.etcd"
 
     def url(self, port: int) -> str:
         return f"{'https' if self.tls else 'http'}://127.0.0.1:{port}"
@@ -61,6 +61,7 @@ class Status:
     leader: int
     term: int
     revision: int
+    database_bytes: int
 
 
 @dataclass
@@ -70,34 +71,30 @@ class Member:
     process: "subprocess.Popen[bytes]"
     log: Path
 
+    @property
+    def endpoint(self) -> Endpoint:
+        return self.setup.endpoint(self.port)
+
     def connect(self) -> Connection:
-        return Connection(self.port, self.setup.certificate, self.setup.timeout)
+        return self.endpoint.connect()
 
     def call(self, method: str, request: bytes) -> bytes:
-        with self.connect() as connection:
-            return connection.call(method, request)
+        return self.endpoint.call(method, request)
 
     def status(self) -> Status:
         status = Message(self.call("Maintenance/Status", b""))
-        header = status.child(1).numbers
-        return Status(header[2], status.numbers[4], status.numbers[6], header[3])
+        header, numbers = status.child(1).numbers, status.numbers
+        return Status(header[2], numbers[4], numbers[6], header[3], numbers[3])
 
-    def cpu_seconds(self) -> float:
-        # The ID that clock_getcpuclockid(3) returns. /proc counts only in steps of 10 ms.
-        return time.clock_gettime(~self.process.pid << 3 | 2)
-
-    def anonymous_bytes(self) -> int:
-        status = Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(status.split("RssAnon:")[1].split()[0]) << 10
-
-
-def data_key(index: int) -> bytes:
-    return b"/data/%09d" % index
+    def anonymous_mib(self) -> float:
+        return processes.anonymous_mib(self.process.pid)
 
 
 class Cluster:
-    def __init__(self, setup: Setup) -> None:
-        self.setup = setup
+    def __init__(self, setup: Setup, server: Server, size: int) -> None:
+        self.setup, self.server = setup, server
+        # The members' client ports.
+        self.ports = [setup.first_port + PORTS_PER_MEMBER * index for index in range(size)]
         # The leader comes first, so that a single client always takes the same path.
         self.members: list[Member] = []
         self.keys = 0
@@ -106,10 +103,31 @@ class Cluster:
     def leader(self) -> Member:
         return self.members[0]
 
+    def launch(self, port: int, *flags: str) -> Member:
+        common = [*identity_flags(self, port), *serving_flags(self.setup, port)]
+        log = self.setup.scratch / "cluster" / f"{port}.log"
+        process = daemon([self.server.binary, *common, *self.server.flags, *flags], log)
+        self.members.append(Member(self.setup, port, process, log))
+        return self.members[-1]
+
+    def kill(self, *members: Member) -> None:
+        for member in members:
+            member.process.kill()
+        for member in members:
+            member.process.wait()
+            self.members.remove(member)
+
+    def restore(self, command: Command) -> None:
+        """Creates the data of all members in parallel, with a `snapshot restore` command."""
+        with contextlib.ExitStack() as stack:
+            commands = ([*command, *identity_flags(self, port)] for port in self.ports)
+            for process in [stack.enter_context(started(each)) for each in commands]:
+                output_of("snapshot restore", process, self.setup.timeout)
+
     def check_running(self) -> None:
         for member in self.members:
             if (code := member.process.poll()) is not None:
-                log = "\n".join(member.log.read_text(errors="replace").splitlines()[-10:])
+                log = last_lines(member.log, 10)
                 raise Failed(f"the member on port {member.port} exited with {code}:\n{log}")
 
     def wait_for_leader(self) -> None:
@@ -133,19 +151,8 @@ class Cluster:
 
     def fill(self, keys: int, value_bytes: int = 1024) -> None:
         """Writes those of the first `keys` data keys that are missing."""
-
-        def write(batches: range) -> None:
-            with self.leader.connect() as connection:
-                for first in batches:
-                    indexes = range(first, min(first + MAX_TXN_OPS, keys))
-                    value = field(2, os.urandom(value_bytes))
-                    puts = (field(2, field(2, field(1, data_key(i)) + value)) for i in indexes)
-                    connection.call("KV/Txn", b"".join(puts))
-
-        batches = range(self.keys, keys, MAX_TXN_OPS)
-        if batches:
-            with ThreadPoolExecutor() as pool:
-                list(pool.map(write, (batches[writer::4] for writer in range(4))))
+        if missing := range(self.keys, keys):
+            traffic.fill(self.leader.endpoint, missing, lambda: os.urandom(value_bytes))
             self.keys = keys
             self.settle()
 
@@ -155,29 +162,32 @@ class Cluster:
         time.sleep(0.12)
 
     def cpu_seconds(self) -> float:
-        return sum(member.cpu_seconds() for member in self.members)
+        return sum(processes.cpu_seconds(member.process.pid) for member in self.members)
 
     def memory(self) -> float:
         """Anonymous memory of the average member, in bytes."""
         self.check_running()
-        return sum(member.anonymous_bytes() for member in self.members) / len(self.members)
+        return MIB * sum(member.anonymous_mib() for member in self.members) / len(self.members)
 
 
-def data_directory(setup: Setup, port: int) -> Path:
-    return setup.scratch / "cluster" / f"m{port}.etcd"
+def identity_flags(cluster: Cluster, port: int) -> list[str]:
+    """The flags that a server and `snapshot restore` share."""
+    url = cluster.setup.url
+    return [
+        f"--name=m{port}",
+        f"--data-dir={cluster.setup.data_directory(port)}",
+        f"--initial-advertise-peer-urls={url(port + 1)}",
+        "--initial-cluster=" + ",".join(f"m{other}={url(other + 1)}" for other in cluster.ports),
+    ]
 
 
-def member_flags(setup: Setup, ports: range, port: int) -> list[str]:
-    peers = ",".join(f"m{other}={setup.url(other + 1)}" for other in ports)
+def serving_flags(setup: Setup, port: int) -> list[str]:
     flags = {
-        "name": f"m{port}",
         "listen-client-urls": setup.url(port),
         "advertise-client-urls": setup.url(port),
         "listen-peer-urls": setup.url(port + 1),
-        "initial-advertise-peer-urls": setup.url(port + 1),
         # On a TLS port that also serves HTTP, etcd uses a much slower gRPC server.
         "listen-client-http-urls": setup.url(port + 2),
-        "initial-cluster": peers,
         "quota-backend-bytes": str(setup.quota),
         # The default of etcd 3.6. That of 3.5 keeps ten times as many entries in memory.
         "snapshot-count": "10000",
@@ -190,51 +200,23 @@ def member_flags(setup: Setup, ports: range, port: int) -> list[str]:
     return [f"--{name}={value}" for name, value in flags.items()]
 
 
-def launch(setup: Setup, binary: Path, ports: range, port: int, *flags: str) -> Member:
-    log = setup.scratch / "cluster" / f"{port}.log"
-    with log.open("ab") as output:
-        process = subprocess.Popen(
-            [binary, *member_flags(setup, ports, port), *flags],
-            cwd=log.parent,
-            env=ENVIRONMENT,
-            stdout=output,
-            stderr=output,
-        )
-    return Member(setup, port, process, log)
-
-
 @contextlib.contextmanager
-def running(
-    setup: Setup,
-    binary: Path,
-    size: int,
-    prepare: Callable[[range, int], None] | None = None,
-    flags: Sequence[str] = (),
-) -> Iterator[Cluster]:
-    """A new cluster, whose processes and data are gone afterwards.
-
-    `prepare` gets all client ports and that of one member, and creates the member's data.
-    """
-    ports = range(setup.first_port, setup.first_port + PORTS_PER_MEMBER * size, PORTS_PER_MEMBER)
+def running(setup: Setup, server: Server, size: int, restore: Command = ()) -> Iterator[Cluster]:
+    """A new cluster, whose processes and data are gone afterwards."""
     # Otherwise the load could go to another server that listens there.
-    for port in range(ports.start, ports.stop):
-        try:
-            socket.create_server(("127.0.0.1", port)).close()
-        except OSError as error:
-            raise Failed(f"port {port} is not free; choose others with --port") from error
+    for port in range(setup.first_port, setup.first_port + PORTS_PER_MEMBER * size):
+        if port > 65535 or not is_free(port):
+            raise Failed(f"port {port} is not free; choose others with --port")
     directory = setup.scratch / "cluster"
     directory.mkdir()
-    cluster = Cluster(setup)
+    cluster = Cluster(setup, server, size)
     try:
-        if prepare:
-            for port in ports:
-                prepare(ports, port)
-        for port in ports:
-            cluster.members.append(launch(setup, binary, ports, port, *flags))
+        if restore:
+            cluster.restore(restore)
+        for port in cluster.ports:
+            cluster.launch(port)
         cluster.wait_for_leader()
         yield cluster
     finally:
-        for member in cluster.members:
-            member.process.kill()
-            member.process.wait()
+        cluster.kill(*cluster.members)
         shutil.rmtree(directory)

@@ -15,7 +15,7 @@ import time
 from collections import Counter
 from typing import Any
 
-from . import Failed
+from . import Failed, Json
 from .rpc import (
     ACK,
     DATA,
@@ -29,7 +29,6 @@ from .rpc import (
     framed,
 )
 
-Json = dict[str, Any]
 CLIENT_PORT, AGENT_PORT = 2379, 2381
 PREFACE_SIZE = 24
 

@@ -13,8 +13,8 @@ from datetime import UTC, datetime
 from ipaddress import IPv4Address
 from pathlib import Path
 
-from . import Failed
-from .fake_members import FakeMembers, Json, Member
+from . import Failed, Json
+from .fake_members import FakeMembers, Member
 
 API_PORT = 6443
 CLUSTER_LABEL = "etcd-operator.dev/cluster"

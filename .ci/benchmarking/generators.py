@@ -3,15 +3,15 @@
 import contextlib
 import math
 import re
-import subprocess
-from collections.abc import Iterator
 from dataclasses import dataclass
 
 from . import Failed
-from .cluster import ENVIRONMENT, Cluster, Member
+from .cluster import Cluster, Member
+from .commands import output_of, started
+from .figures import percentile
 from .rpc import framed
 
-TIMEOUT = 300
+GRPC_HEADERS = ["-Hcontent-type: application/grpc", "-Hte: trailers"]
 
 
 @dataclass(frozen=True)
@@ -19,37 +19,6 @@ class Load:
     operations: int
     seconds: float
     p99: float | None
-
-
-def p99(latencies: list[float]) -> float:
-    return sorted(latencies)[math.ceil(0.99 * len(latencies)) - 1]
-
-
-@contextlib.contextmanager
-def started(command: list[str]) -> "Iterator[subprocess.Popen[str]]":
-    """A process that does not outlive the block."""
-    with subprocess.Popen(
-        command,
-        env=ENVIRONMENT,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        encoding="utf-8",
-        errors="replace",
-    ) as process:
-        try:
-            yield process
-        finally:
-            process.kill()
-
-
-def output_of(name: str, process: "subprocess.Popen[str]") -> str:
-    try:
-        output = process.communicate(timeout=TIMEOUT)[0]
-    except subprocess.TimeoutExpired as error:
-        raise Failed(f"{name} did not finish within {TIMEOUT} s") from error
-    if process.returncode != 0:
-        raise Failed(f"{name} exited with {process.returncode}:\n{output[-2000:]}")
-    return output
 
 
 def connections(clients: int, members: list[Member]) -> int:
@@ -96,7 +65,7 @@ def h2load(members: list[Member], clients: int, count: int, method: str, request
             log = setup.scratch / f"h2load-{index}.log"
             log.unlink(missing_ok=True)
             command = ["h2load", f"-n{share * per_connection}", f"-c{share}", f"-m{streams}"]
-            command += ["-Hcontent-type: application/grpc", "-Hte: trailers", f"--data={body}"]
+            command += [*GRPC_HEADERS, f"--data={body}"]
             command += [f"--log-file={log}", f"{setup.url(member.port)}/etcdserverpb.{method}"]
             runs.append((stack.enter_context(started(command)), share * per_connection, log))
         for (process, requests, log), size in zip(runs, sizes):
@@ -104,7 +73,8 @@ def h2load(members: list[Member], clients: int, count: int, method: str, request
             rows = (line.split() for line in log.read_text().splitlines())
             spans += [(int(row[0]), int(row[0]) + int(row[2])) for row in rows]
     microseconds = max(end for _, end in spans) - min(start for start, _ in spans)
-    return Load(len(spans), microseconds / 1e6, p99([(end - start) / 1e6 for start, end in spans]))
+    latencies = [(end - start) / 1e6 for start, end in spans]
+    return Load(len(spans), microseconds / 1e6, percentile(latencies, 99))
 
 
 def check_h2load(output: str, requests: int, response_bytes: int) -> None:

@@ -6,14 +6,15 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from . import Failed
-from .cluster import Cluster, data_key
-from .generators import Load, benchmark, h2load, output_of, p99, started
+from .cluster import Cluster
+from .commands import output_of, started
+from .figures import percentile
+from .generators import Load, benchmark, h2load
 from .rpc import Connection, Message, field
+from .traffic import data_key
 
 PAGE = 500
 WATCHERS = 1000
-SERIALIZABLE = field(7, 1)
-KEYS_ONLY = field(8, 1)
 
 
 def range_request(keys: int, first: int = 0) -> bytes:
@@ -65,7 +66,7 @@ def pages(cluster: Cluster, count: int, keys: int) -> Load:
                 found, expected = len(Message(response).parts[2]), min(PAGE, keys - first)
                 if found != expected:
                     raise Failed(f"the page at key {first} has {found} keys, not {expected}")
-    return Load(len(latencies), sum(latencies), p99(latencies))
+    return Load(len(latencies), sum(latencies), percentile(latencies, 99))
 
 
 def watch(cluster: Cluster, count: int, keys: int) -> Load:
@@ -96,8 +97,7 @@ def watch_delay(cluster: Cluster, count: int, keys: int) -> Load:
 
     leader = cluster.leader
     with leader.connect() as watcher, leader.connect() as writer, ThreadPoolExecutor() as pool:
-        stream = watcher.start("Watch/Watch", field(1, key), keep_open=True)
-        watcher.receive(stream)
+        stream = watcher.watch(key)
         arrived = pool.submit(arrivals, watcher, stream)
         readers = pool.submit(h2load, [leader], 10, count, "KV/Range", range_request(keys))
         sent: dict[bytes, float] = {}
@@ -114,7 +114,7 @@ def watch_delay(cluster: Cluster, count: int, keys: int) -> Load:
         times, load = arrived.result(), readers.result()
     if lost := sent.keys() - times.keys():
         raise Failed(f"{len(lost)} of {len(sent)} watch events did not arrive")
-    return Load(load.operations, load.seconds, p99([times[v] - sent[v] for v in sent]))
+    return Load(load.operations, load.seconds, percentile([times[v] - sent[v] for v in sent], 99))
 
 
 def failover(cluster: Cluster) -> tuple[float, float, str]:

@@ -4,11 +4,11 @@ import random
 import threading
 import time
 import zlib
-from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 from . import Failed
-from .rpc import Connection, Message, field
+from .rpc import Connection, Endpoint, Message, field
+from .waiting import background
 
 # The share of the keys in percent, and the range of their values in KiB.
 SIZES = [(70, 1, 2), (24, 2, 6), (5, 6, 16), (1, 16, 30)]
@@ -37,7 +37,7 @@ def unchanged_since(key: bytes, revision: int) -> bytes:
     return field(1, field(2, 2) + field(3, key) + field(6, revision))
 
 
-def fill(connect: Callable[[], Connection], keys: int) -> None:
+def fill(endpoint: Endpoint, keys: int) -> None:
     """Creates the keys, then updates a fifth of them. A tenth are events, which have leases."""
     noise = random.Random(0)
     # Hexadecimal text compresses to half. The pool is larger than a compressor's window.
@@ -60,8 +60,8 @@ def fill(connect: Callable[[], Connection], keys: int) -> None:
             raise Failed(f"the comparisons of the batch at key {first} failed")
         revisions[first] = response.child(1).numbers[3]
 
-    def write_share(writer: int) -> None:
-        with connect() as connection:
+    def write_share(writer: int, stopped: threading.Event) -> None:
+        with endpoint.connect() as connection:
             for lease in range(1 + writer, 1 + LEASES, WRITERS):
                 connection.call("Lease/LeaseGrant", field(1, LEASE_SECONDS) + field(2, lease))
             granted.wait(60)
@@ -71,12 +71,10 @@ def fill(connect: Callable[[], Connection], keys: int) -> None:
                         return
                     write(connection, first, step)
 
-    granted, stopped = threading.Barrier(WRITERS), threading.Event()
-    with ThreadPoolExecutor() as threads:
-        try:
-            list(threads.map(write_share, range(WRITERS)))
-        finally:
-            stopped.set()
+    granted = threading.Barrier(WRITERS)
+    with background(*(partial(write_share, writer) for writer in range(WRITERS))) as tasks:
+        for task in tasks:
+            task.result()
 
 
 def update_until(connection: Connection, done: threading.Event) -> tuple[float, int]:
@@ -85,8 +83,7 @@ def update_until(connection: Connection, done: threading.Event) -> tuple[float, 
     Returns the longest time until an update succeeded, and the number of errors.
     """
     key = b"/registry/leases/kube-node-lease/node"
-    events = connection.start("Watch/Watch", field(1, field(1, key)), keep_open=True)
-    connection.receive(events)
+    events = connection.watch(field(1, key))
     branches = field(2, field(2, field(1, key) + field(2, bytes(1024))))
     branches += field(3, field(1, field(1, key)))
     longest, errors, revision = 0.0, 0, 0

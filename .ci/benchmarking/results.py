@@ -62,6 +62,7 @@ class Results:
     rounds: int
     keys: int
     memory_keys: int
+    sync_delay_ms: float = 0
     samples: list[Sample] = field(default_factory=list)
 
     @property
@@ -75,7 +76,8 @@ class Results:
     @property
     def conditions(self) -> str:
         rounds = f"median of {self.rounds} rounds" if self.rounds > 1 else "one round"
-        return f"{self.machine}, {'TLS' if self.tls else 'plaintext'}, {rounds}"
+        syncs = f"syncs {self.sync_delay_ms:g} ms slower, " if self.sync_delay_ms else ""
+        return f"{self.machine}, {'TLS' if self.tls else 'plaintext'}, {syncs}{rounds}"
 
     def row(self, name: str, members: int) -> Row | None:
         samples = [s for s in self.samples if (s.name, s.members) == (name, members)]

@@ -4,8 +4,10 @@ import socket
 import ssl
 import struct
 from collections import defaultdict
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
+from urllib.parse import urlsplit
 
 from . import Failed
 
@@ -67,20 +69,53 @@ def framed(message: bytes) -> bytes:
     return struct.pack(">BI", 0, len(message)) + message
 
 
+def tls_context(authority: Path) -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=authority)
+    context.set_alpn_protocols(["h2"])
+    return context
+
+
+@dataclass(frozen=True)
+class Endpoint:
+    port: int
+    host: str = "127.0.0.1"
+    tls: ssl.SSLContext | None = None
+    # Seconds that connecting, and each response, may take.
+    timeout: float = 60
+
+    @staticmethod
+    def parse(url: str) -> "Endpoint":
+        host, _, port = urlsplit(url).netloc.rpartition(":")
+        return Endpoint(int(port), host)
+
+    def connect(self, timeout: float | None = None) -> "Connection":
+        return Connection(self, timeout or self.timeout)
+
+    def call(self, method: str, request: bytes, timeout: float | None = None) -> bytes:
+        """Makes one call on a new connection."""
+        with self.connect(timeout) as connection:
+            return connection.call(method, request)
+
+    def attempt(self, method: str, request: bytes, timeout: float | None = None) -> bytes | None:
+        """Like `call`, but returns None after any error."""
+        try:
+            return self.call(method, request, timeout)
+        except (Failed, OSError):
+            return None
+
+
 class Connection:
     """One HTTP/2 connection, for one thread.
 
     Response headers are not decoded: a call has failed if it ends without a message.
     """
 
-    def __init__(self, port: int, authority: Path | None, timeout: float = 60) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout)
+    def __init__(self, endpoint: Endpoint, timeout: float) -> None:
+        self.socket = socket.create_connection((endpoint.host, endpoint.port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        if authority:
-            context = ssl.create_default_context(cafile=authority)
-            context.set_alpn_protocols(["h2"])
-            self.socket = context.wrap_socket(self.socket, server_hostname="127.0.0.1")
-        self.scheme = "https" if authority else "http"
+        if endpoint.tls:
+            self.socket = endpoint.tls.wrap_socket(self.socket, server_hostname=endpoint.host)
+        self.scheme = "https" if endpoint.tls else "http"
         self.input = self.socket.makefile("rb", 1 << 18)
         self.methods: dict[int, str] = {}
         self.received: defaultdict[int, bytearray] = defaultdict(bytearray)
@@ -98,6 +133,9 @@ class Connection:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
         self.input.close()
         self.socket.close()
 
@@ -137,14 +175,11 @@ class Connection:
         del data[:end]
         return message
 
-    def wait_for_any(self, streams: list[int]) -> int:
-        """Returns one of the streams whose `receive` will not wait."""
-        while True:
-            for stream in streams:
-                data = self.received[stream]
-                if stream in self.ended or len(data) >= 5 + int.from_bytes(data[1:5]):
-                    return stream
-            self._read_frame()
+    def watch(self, create_request: bytes) -> int:
+        """Returns the stream of a new watch, once the server has confirmed it."""
+        stream = self.start("Watch/Watch", field(1, create_request), keep_open=True)
+        self.receive(stream)
+        return stream
 
     def _read_frame(self) -> None:
         size, kind, flags, stream = struct.unpack(">3sBBI", self._read(9))

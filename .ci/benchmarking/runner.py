@@ -2,20 +2,15 @@
 
 import contextlib
 import resource
-import sys
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass
-from pathlib import Path
+from dataclasses import dataclass, replace
 
-from . import Failed, loads
+from . import Failed, loads, progress
 from .cluster import Cluster, Setup, running
 from .results import Results, Sample
+from .servers import Server
 from .workloads import FAILOVER, MEMORY_AFTER_LOADS, MEMORY_WITH_KEYS, Workload
-
-
-def progress(text: str) -> None:
-    print(f"{time.strftime('%T')} {text}", file=sys.stderr, flush=True)
 
 
 def generator_cpu_seconds() -> float:
@@ -61,7 +56,7 @@ def count_for(seconds: float, cluster: Cluster, workload: Workload) -> int:
 class Runner:
     setup: Setup
     results: Results
-    binaries: dict[str, Path]
+    servers: dict[str, Server]
     workloads: list[Workload]
     extras: list[str]
     seconds: float
@@ -81,7 +76,7 @@ class Runner:
             progress(f"{size}-member cluster, {self.results.memory_keys:,} keys: {server}")
             with (
                 self.recording(Sample(MEMORY_WITH_KEYS, size, server, 1)) as sample,
-                running(self.setup, self.binaries[server], size) as cluster,
+                running(self.setup, self.servers[server], size) as cluster,
             ):
                 cluster.fill(self.results.memory_keys, value_bytes=256)
                 time.sleep(1)
@@ -94,7 +89,7 @@ class Runner:
         """
         progress(f"{size}-member cluster: sizing the loads on {self.results.theirs}")
         counts = {}
-        with running(self.setup, self.binaries[self.results.theirs], size) as cluster:
+        with running(self.setup, self.servers[self.results.theirs], size) as cluster:
             for workload in self.workloads:
                 try:
                     counts[workload.name] = count_for(self.seconds, cluster, workload)
@@ -106,8 +101,10 @@ class Runner:
         has_failover = FAILOVER in self.extras and size > 1
         if not self.workloads and not has_failover:
             return
-        flags = self.flags if server == self.results.ours else []
-        with running(self.setup, self.binaries[server], size, flags=flags) as cluster:
+        subject = self.servers[server]
+        if server == self.results.ours:
+            subject = replace(subject, flags=(*subject.flags, *self.flags))
+        with running(self.setup, subject, size) as cluster:
             failures = len(self.results.failures)
             for workload in self.workloads:
                 with self.recording(Sample(workload.name, size, server, number)) as sample:

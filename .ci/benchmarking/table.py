@@ -2,6 +2,7 @@
 
 from collections import Counter
 
+from .figures import markdown_table, number
 from .results import Results, Row, Sample, median
 from .workloads import (
     FAILOVER,
@@ -14,10 +15,6 @@ from .workloads import (
 )
 
 SCALES = {"rate": 1, "p99": 1e3, "cpu": 1e6, "memory": 1 / (1 << 20)}
-
-
-def number(value: float) -> str:
-    return f"{value:,.{0 if value >= 100 else 1 if value >= 10 else 2}f}"
 
 
 def comparison(row: Row, value: str) -> list[str]:
@@ -44,13 +41,8 @@ def verdict(row: Row, target: Target) -> str:
 def table(results: Results, heading: str, columns: list[str], rows: list[list[str]]) -> list[str]:
     """The last cell of each row is its verdict. Short rows are padded."""
     columns = [*columns, "Target"] if results.has_targets else columns
-    cells = [(row + [""] * len(columns))[: len(columns)] for row in [columns, *rows]]
-    lines = ["| " + " | ".join(row) + " |" for row in cells]
-    return (
-        [f"### {heading}", "", lines[0], "|---" * len(columns) + "|", *lines[1:], ""]
-        if rows
-        else []
-    )
+    cells = [(row + [""] * len(columns))[: len(columns)] for row in rows]
+    return [f"### {heading}", "", *markdown_table(columns, cells)] if rows else []
 
 
 def cluster_size(members: int) -> str:

@@ -7,6 +7,7 @@ from functools import partial
 from . import loads
 from .cluster import Cluster
 from .generators import Load
+from .traffic import KEYS_ONLY, SERIALIZABLE
 
 # Measurements other than loads.
 MEMORY_AFTER_LOADS, MEMORY_WITH_KEYS, FAILOVER = "memory-after-loads", "memory-keys", "failover"
@@ -78,7 +79,7 @@ def workloads(keys: int) -> list[Workload]:
             "get-serializable-h2load",
             "Serializable get, 100 clients (h2load)",
             get,
-            partial(cheap_read, clients=100, options=loads.SERIALIZABLE),
+            partial(cheap_read, clients=100, options=SERIALIZABLE),
             1,
         ),
         Workload("watch-1", "1,000 watchers of one key", watch, partial(loads.watch, keys=1)),
@@ -103,7 +104,7 @@ def workloads(keys: int) -> list[Workload]:
             "keys-only",
             f"{many:,} keys without values, 10 clients (h2load)",
             ranges,
-            partial(cheap_read, clients=10, keys=many, options=loads.KEYS_ONLY),
+            partial(cheap_read, clients=10, keys=many, options=KEYS_ONLY),
             many,
         ),
         Workload(

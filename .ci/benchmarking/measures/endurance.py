@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""Runs three members at full rate while killing them, checks what clients saw, and prints memory.
-
-    .ci/measure-endurance                  ten minutes with --client-threads=4
-    .ci/measure-endurance --minutes 1 --client-threads 0
+"""Three members at full rate while they are killed: what clients saw, and memory over time.
 
 h2load writes and reads on every member. Beside it, each member has a writer whose acknowledged
 writes are recorded, and a watcher that resumes after a kill. Every 20 seconds one of two members is
@@ -13,32 +9,28 @@ Exits with 1 if a write was lost, an event was missing, repeated or out of order
 differ. Needs h2load (Debian: nghttp2-client).
 """
 
-import argparse
 import contextlib
 import dataclasses
-import shutil
-import signal
+import math
 import subprocess
-import sys
-import tempfile
 import threading
 import time
-from concurrent.futures import Future, ThreadPoolExecutor
-from pathlib import Path
+from argparse import ArgumentParser, Namespace
+from concurrent.futures import Future
+from functools import partial
 
-from benchmarking import Failed
-from benchmarking.cluster import (
-    PORTS_PER_MEMBER,
-    Cluster,
-    Member,
-    Setup,
-    launch,
-    running,
-)
-from benchmarking.rpc import Connection, Message, field, framed
+from .. import Failed
+from ..cluster import Cluster, Member, Setup, running
+from ..commands import daemon, require, scratch
+from ..generators import GRPC_HEADERS
+from ..options import add_common, add_duration, add_port, our_binary
+from ..rpc import Endpoint, Message, field, framed
+from ..servers import Server
+from ..traffic import pair
+from ..waiting import background
 
 LEDGER, LAST_KEY = b"/ledger/", b"/ledger/last"
-LOADS = {"Put": field(1, b"/load") + field(2, bytes(256)), "Range": field(1, b"/load")}
+LOADS = {"Put": pair(b"/load", bytes(256)), "Range": field(1, b"/load")}
 KILLS_PER_MINUTE = 3
 # The key and value that each revision wrote.
 Writes = dict[int, tuple[bytes, bytes]]
@@ -49,11 +41,11 @@ def write(port: int, done: threading.Event) -> Writes:
     key, attempt = LEDGER + b"%d" % port, 0
     while not done.wait(0.05):
         # After an error, the write may or may not have happened.
-        with contextlib.suppress(OSError, Failed), Connection(port, None) as connection:
+        with contextlib.suppress(OSError, Failed), Endpoint(port).connect() as connection:
             while not done.is_set():
                 attempt += 1
                 value = b"%d" % attempt
-                response = Message(connection.call("KV/Put", field(1, key) + field(2, value)))
+                response = Message(connection.call("KV/Put", pair(key, value)))
                 acknowledged[response.child(1).numbers[3]] = key, value
     return acknowledged
 
@@ -70,7 +62,7 @@ class Watcher:
     def follow(self, aborted: threading.Event) -> None:
         keys = field(1, self.prefix) + field(2, self.prefix[:-1] + b"0")
         while LAST_KEY not in self.versions and not aborted.wait(0.05):
-            with contextlib.suppress(OSError), Connection(self.port, None) as connection:
+            with contextlib.suppress(OSError), Endpoint(self.port).connect() as connection:
                 request = field(1, keys + field(3, self.revision + 1))
                 stream = connection.start("Watch/Watch", request, keep_open=True)
                 while LAST_KEY not in self.versions:
@@ -80,8 +72,8 @@ class Watcher:
         if response.numbers[4]:
             raise Failed(f"the watch on port {self.port} was cancelled after {self.revision}")
         for event in response.parts[11]:
-            pair = Message(event).child(2)
-            key, revision, version = pair.parts[1][0], pair.numbers[3], pair.numbers[4]
+            kv = Message(event).child(2)
+            key, revision, version = kv.parts[1][0], kv.numbers[3], kv.numbers[4]
             expected = self.versions.get(key, 0) + 1
             if revision <= self.revision or version != expected:
                 raise Failed(
@@ -91,14 +83,13 @@ class Watcher:
             self.revision, self.versions[key] = revision, version
             self.events += 1
             if key.startswith(LEDGER):
-                self.ledger[revision] = key, pair.parts[5][0]
+                self.ledger[revision] = key, kv.parts[5][0]
 
 
 class Run:
-    def __init__(self, cluster: Cluster, binary: Path, threads: int) -> None:
-        self.cluster, self.binary, self.flag = cluster, binary, f"--client-threads={threads}"
-        first = cluster.setup.first_port
-        self.ports = range(first, first + 3 * PORTS_PER_MEMBER, PORTS_PER_MEMBER)
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.ports = cluster, cluster.ports
+        first = self.ports[0]
         # Only one watcher follows the load too, or Python would take a core from the members.
         self.watchers = [Watcher(port, b"/" if port == first else LEDGER) for port in self.ports]
         self.loads: dict[int, list[subprocess.Popen[bytes]]] = {}
@@ -107,16 +98,13 @@ class Run:
         return next(member for member in self.cluster.members if member.port == port)
 
     def restart(self, *ports: int) -> None:
+        self.cluster.kill(*map(self.member, ports))
         for port in ports:
-            self.member(port).process.kill()
-        for port in ports:
-            self.member(port).process.wait()
-            self.cluster.members.remove(self.member(port))
             self.stop_load(port)
         # Long enough for an election, and for a backlog.
         time.sleep(2)
-        setup = self.cluster.setup
-        self.cluster.members += [launch(setup, self.binary, self.ports, p, self.flag) for p in ports]
+        for port in ports:
+            self.cluster.launch(port)
         self.cluster.wait_for_leader()
 
     def start_load(self, port: int) -> None:
@@ -125,9 +113,8 @@ class Run:
             body = setup.scratch / f"{method}-{port}"
             body.write_bytes(framed(request))
             command = ["h2load", "--duration=24h", "-c4", "-m25", f"--data={body}"]
-            command += ["-Hcontent-type: application/grpc", "-Hte: trailers"]
-            command += [f"{setup.url(port)}/etcdserverpb.KV/{method}"]
-            process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
+            command += [*GRPC_HEADERS, f"{setup.url(port)}/etcdserverpb.KV/{method}"]
+            process = daemon(command, setup.scratch / "h2load.log")
             self.loads.setdefault(port, []).append(process)
 
     def stop_load(self, port: int) -> None:
@@ -145,23 +132,21 @@ class Run:
         self.restart(victim.port)
         self.start_load(victim.port)
 
-    def endure(self, minutes: int, clients: list[Future[None]]) -> None:
+    def endure(self, minutes: float, watches: list[Future[None]]) -> None:
         survivor, begin = self.member(self.ports[0]), time.monotonic()
-        for minute in range(minutes):
+        kills = range(math.ceil(minutes * KILLS_PER_MINUTE))
+        for minute, first in enumerate(kills[::KILLS_PER_MINUTE], 1):
             start, revision, memory = time.monotonic(), survivor.status().revision, []
-            for kill in range(minute * KILLS_PER_MINUTE, (minute + 1) * KILLS_PER_MINUTE):
+            for kill in kills[first : first + KILLS_PER_MINUTE]:
                 while time.monotonic() < begin + (kill + 1) * 60 / KILLS_PER_MINUTE:
                     time.sleep(0.25)
                     self.cluster.check_running()
-                    memory.append(survivor.anonymous_bytes() >> 20)
-                    for client in filter(Future.done, clients):
-                        client.result()
+                    memory.append(round(survivor.anonymous_mib()))
+                    for watch in filter(Future.done, watches):
+                        watch.result()
                 self.disrupt(kill)
             rate = (survivor.status().revision - revision) / (time.monotonic() - start)
-            print(
-                f"minute {minute + 1}: {rate:.0f} writes/s, {min(memory)} to {max(memory)} MiB",
-                flush=True,
-            )
+            print(f"minute {minute}: {rate:.0f} writes/s, {min(memory)} to {max(memory)} MiB")
 
     def check(self, acknowledged: Writes) -> None:
         ledger = self.watchers[0].ledger
@@ -182,59 +167,39 @@ class Run:
         events = sum(watcher.events for watcher in self.watchers)
         print(f"{len(acknowledged)} recorded writes were kept; {events} events came in order")
 
-    def run(self, minutes: int) -> None:
-        self.restart(*self.ports)
-        done, aborted = threading.Event(), threading.Event()
-        with ThreadPoolExecutor(2 * len(self.ports)) as pool:
+    def run(self, minutes: float) -> None:
+        with background(*(watcher.follow for watcher in self.watchers)) as watches:
             try:
-                watches = [pool.submit(watcher.follow, aborted) for watcher in self.watchers]
-                writers = [pool.submit(write, port, done) for port in self.ports]
-                for port in self.ports:
-                    self.start_load(port)
-                self.endure(minutes, watches)
-                self.restart(*self.ports)
-                done.set()
+                with background(*(partial(write, port) for port in self.ports)) as writers:
+                    for port in self.ports:
+                        self.start_load(port)
+                    self.endure(minutes, watches)
+                    self.restart(*self.ports)
                 writes = [each for writer in writers for each in writer.result().items()]
                 if len(dict(writes)) != len(writes):
                     raise Failed("two writes were acknowledged with the same revision")
-                self.cluster.leader.call("KV/Put", field(1, LAST_KEY) + field(2, b"end"))
+                self.cluster.leader.call("KV/Put", pair(LAST_KEY, b"end"))
                 for watch in watches:
                     watch.result(self.cluster.setup.timeout)
                 self.check(dict(writes))
             finally:
-                done.set()
-                aborted.set()
-                # This also ends the clients' waits.
-                for member in self.cluster.members:
-                    member.process.kill()
+                # This also ends the watchers' waits.
+                self.cluster.kill(*self.cluster.members)
                 for port in self.ports:
                     self.stop_load(port)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("--minutes", type=int, default=10)
-    parser.add_argument("--client-threads", type=int, default=4)
-    parser.add_argument("--bin", type=Path, default=".build/release", help="has etcd-member")
-    parser.add_argument("--port", type=int, default=23790, help="the first of nine")
-    options = parser.parse_args()
-    binary = options.bin.resolve() / "etcd-member"
-    if not binary.is_file():
-        parser.error(f"{binary} does not exist; see --bin")
-    if not shutil.which("h2load"):
-        parser.error("h2load is not installed; on Debian, install nghttp2-client")
-    with tempfile.TemporaryDirectory(dir="/var/tmp", prefix="measure-endurance-") as scratch:
-        setup = Setup(Path(scratch), options.port, False, Path(), Path())
-        with running(setup, binary, 3) as cluster:
-            Run(cluster, binary, options.client_threads).run(options.minutes)
+def configure(parser: ArgumentParser) -> None:
+    add_common(parser, runs=1)
+    add_port(parser)
+    add_duration(parser, "--minutes", 10, "duration of a run")
+    parser.add_argument("--client-threads", type=int, default=4, metavar="N", help="per member (4)")
 
 
-if __name__ == "__main__":
-    # `timeout` and CI send SIGTERM, which must clean up as Ctrl-C does.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    try:
-        main()
-    except (Failed, OSError) as failure:
-        sys.exit(f"measure-endurance: {failure}")
+def measure(options: Namespace) -> None:
+    require("h2load", "nghttp2-client")
+    flags = (f"--client-threads={options.client_threads}",)
+    server = Server("etcd-member", our_binary(options, "etcd-member"), flags)
+    for _ in range(options.runs):
+        with scratch() as directory, running(Setup(directory, options.port), server, 3) as cluster:
+            Run(cluster).run(options.minutes)

@@ -1,0 +1,21 @@
+"""Takes a backup by hand, as the baseline for ours."""
+
+from pathlib import Path
+
+from .commands import output_of, run, started
+from .figures import Figures
+from .rpc import Endpoint
+from .waiting import LIMIT, timed
+
+
+def save_snapshot(etcdctl: Path, source: Endpoint, file: Path) -> Figures:
+    """Writes `file`, and then FILE.zst: etcdctl 3.5 cannot write to a pipe."""
+
+    def save() -> None:
+        address = f"--endpoints={source.host}:{source.port}"
+        with started([etcdctl, address, "snapshot", "save", file]) as process:
+            output_of("etcdctl", process, LIMIT)
+
+    saving = timed(save)
+    compressing = timed(lambda: run("zstd", "--quiet", "--force", file))
+    return {"snapshot save, s": saving, "snapshot save and zstd, s": saving + compressing}

@@ -1,0 +1,159 @@
+"""Backup and disaster recovery, beside doing the same by hand with etcd's tools.
+
+One embedded member gets values of 4 KiB, half of each random. `backup create` is compared with
+`etcdctl snapshot save` and zstd, on that same member. The member and its operator are then removed.
+
+A recovery starts a new operator, with an empty state directory, a copy of the store and a spec with
+`restore`. By hand, it is unzstd, three parallel `etcdutl snapshot restore`, and three etcd that
+each accept a write. Both must end with all keys on each member.
+
+Memory is anonymous memory, sampled every 100 ms in all our processes: operator, members, jobs and
+commands. The disk needs about ten times the size. The ports are free ones on the loopback.
+"""
+
+import contextlib
+import os
+import shutil
+import time
+from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator
+from pathlib import Path
+
+from .. import MIB, UPSTREAM, Failed, Json, progress
+from ..cluster import PORTS_PER_MEMBER, Setup, running
+from ..commands import require, run, scratch
+from ..etcd_tools import save_snapshot
+from ..figures import Figures, show, show_ratio
+from ..local import Operator
+from ..network import free_ports
+from ..options import add_common, add_count, add_etcd, etcd_binary, new_operator
+from ..processes import anonymous_mib
+from ..resources import CLUSTER, has_backups, healthy_voters, is_ready
+from ..rpc import Endpoint
+from ..servers import upstream
+from ..traffic import count_keys, fill, pair, takes_writes
+from ..waiting import LIMIT, Condition, sampled, seconds_until, timed
+
+VALUE_BYTES = 4096
+# The operator probes a new member more often for its first ten seconds.
+SETTLE_SECONDS = 15
+
+
+def key_count(options: Namespace) -> int:
+    return int(options.size * MIB // VALUE_BYTES)
+
+
+def quota(options: Namespace) -> int:
+    """A value with its key does not fit on one page, so the database is up to twice the size."""
+    return int(8192 + 2 * options.size) * MIB
+
+
+def cluster_spec(options: Namespace, operator: Operator, replicas: int) -> Json:
+    return {
+        "replicas": replicas,
+        "network": {"basePort": free_ports(20)},
+        "storage": {"quota": quota(options)},
+        "backup": {"schedule": "@yearly", "store": operator.store()},
+    }
+
+
+def check_keys(options: Namespace, endpoints: list[Endpoint]) -> None:
+    counts = [count_keys(endpoint) for endpoint in endpoints]
+    if counts != [key_count(options)] * 3:
+        raise Failed(f"the recovered members have {counts} keys, not {key_count(options)} each")
+
+
+@contextlib.contextmanager
+def peak_memory(operator: Operator, what: str) -> Iterator[Figures]:
+    """Yields figures that are filled in when the block ends."""
+    figures: Figures = {}
+    with sampled(lambda: [anonymous_mib(pid) for pid in operator.pids()], 0.1) as samples:
+        yield figures
+    figures[f"{what}: peak of all processes, MiB"] = max(map(sum, samples))
+    figures[f"{what}: peak of one process, MiB"] = max(max(each, default=0) for each in samples)
+
+
+def back_up(options: Namespace, store: Path, file: Path) -> list[Figures]:
+    """Leaves our first backup in `store`, and etcdctl's in FILE.zst."""
+    etcdctl, half = etcd_binary(options, "etcdctl"), VALUE_BYTES // 2
+    runs: list[Figures] = []
+    with new_operator(options) as operator:
+        operator.bring_up({CLUSTER: cluster_spec(options, operator, replicas=1)})
+        # A new cluster gets a backup at once, which must not run beside the measured ones.
+        operator.wait("the first backup is stored", lambda: has_backups(operator.status(), 1))
+        source = operator.leader()
+        fill(source, range(key_count(options)), lambda: os.urandom(half) + bytes(half))
+        time.sleep(SETTLE_SECONDS)
+        for number in range(1, options.runs + 1):
+            progress(f"backup {number} of {options.runs}")
+            os.sync()
+            by_hand = save_snapshot(etcdctl, source, file)
+            file.unlink()
+            os.sync()
+            with peak_memory(operator, "backup") as memory:
+                seconds = timed(lambda: operator.run("backup", "create", CLUSTER))
+            runs.append({"backup, s": seconds} | memory | by_hand)
+            if not store.exists():
+                shutil.copytree(operator.backups, store)
+    return runs
+
+
+def recover(options: Namespace, store: Path) -> Figures:
+    with new_operator(options) as operator:
+        shutil.copytree(store, operator.backups)
+        spec = cluster_spec(options, operator, replicas=3)
+        spec["restore"] = {"id": "recovery", "from": {"backup": "latest"}}
+        operator.declare({CLUSTER: spec})
+        first = Endpoint(spec["network"]["basePort"])
+        conditions: dict[str, Condition] = {
+            "recovery to first write": lambda: takes_writes(first),
+            "recovery to three members": lambda: (
+                is_ready(status := operator.status()) and len(healthy_voters(status)) == 3
+            ),
+        }
+        os.sync()
+        with peak_memory(operator, "recovery") as memory:
+            begin = time.monotonic()
+            operator.start()
+            figures = seconds_until(conditions, begin, LIMIT, step=0.05)
+        check_keys(options, [operator.endpoint(each) for each in healthy_voters(operator.status())])
+    return figures | memory
+
+
+def recover_by_hand(options: Namespace, file: Path) -> Figures:
+    etcd = upstream(etcd_binary(options, "etcd"))
+    restore = (etcd_binary(options, "etcdutl"), "snapshot", "restore", file)
+    port = free_ports(3 * PORTS_PER_MEMBER)
+    setup = Setup(file.parent, port, quota=quota(options), timeout=LIMIT)
+    os.sync()
+    begin = time.monotonic()
+    run("zstd", "--decompress", "--quiet", f"{file}.zst")
+    with running(setup, etcd, 3, restore) as cluster:
+        for member in cluster.members:
+            member.call("KV/Put", pair(b"/probe", b"x"))
+        seconds = time.monotonic() - begin
+        check_keys(options, [member.endpoint for member in cluster.members])
+    file.unlink()
+    return {"by hand to three members, s": seconds}
+
+
+def configure(parser: ArgumentParser) -> None:
+    add_common(parser, runs=3)
+    add_etcd(parser, UPSTREAM)
+    add_count(parser, "--size", 512, "MiB of values")
+
+
+def measure(options: Namespace) -> None:
+    require("zstd", "zstd")
+    etcd_binary(options, "etcdutl")
+    etcd = upstream(etcd_binary(options, "etcd"))
+    with scratch() as directory:
+        store, file = directory / "store", directory / "snapshot.db"
+        runs = back_up(options, store, file)
+        for number, figures in enumerate(runs, 1):
+            progress(f"recovery {number} of {options.runs}")
+            figures |= recover(options, store) | recover_by_hand(options, file)
+    show(f"{options.size} MiB in {key_count(options):,} keys, beside {etcd.name}", runs)
+    show_ratio(runs, "backup, s", "snapshot save and zstd, s")
+    for name in ("recovery to first write, s", "recovery to three members, s"):
+        show_ratio(runs, name, "by hand to three members, s")
