@@ -14,6 +14,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [100, 1400, 2100, 4096, 9000])
+    func `rows of any size leave little padding`(valueBytes: Int) throws {
+        let disk = MemoryDisk()
+        try disk.createDirectory("/data")
+        let rows = (0..<(1 << 20) / valueBytes).map { number in
+            Row(
+                key: Array("\(100_000 + number)".utf8),
+                value: Array(repeating: 1, count: valueBytes)
+            )
+        }
+        let size = try makeSnapshot([("key", rows)], on: disk)
+        #expect(size < Int64(rows.count * (valueBytes + 22)) * 9 / 8 + 32768)
+        #expect(try readSnapshot(on: disk).buckets.first?.rows == rows)
+    }
+
     @Test(arguments: Seed.batch(40))
     func `what is written is read back, and no page is lost`(seed: Seed) throws {
         var generator = seed.generator()

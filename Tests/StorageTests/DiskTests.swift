@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test func `paced writes sync every 16 MiB`() throws {
+    @Test func `paced writes wait for the disk every 8 MiB`() throws {
         let disk = MemoryDisk()
         let file = try disk.open("/large", .create)
         let (before, piece) = (disk.syncs, [UInt8](repeating: 1, count: 5 << 20))
@@ -45,7 +45,7 @@ import Testing
             try file.writePaced(piece, at: Int64(index * piece.count))
             syncs.append(disk.syncs - before)
         }
-        #expect(syncs == [0, 0, 0, 1, 1, 1, 2])
+        #expect(syncs == [0, 1, 1, 2, 3, 3, 4])
         #expect(try file.size() == 35 << 20)
     }
 

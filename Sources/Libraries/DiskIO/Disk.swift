@@ -61,6 +61,10 @@ package protocol DiskFile: AnyObject, Sendable {
     /// It makes nothing durable.
     func startWriteback()
 
+    /// Waits until the disk has taken the bytes before `end`, which is positive. It makes nothing
+    /// durable, and so does not hold up the syncs of other files as `sync` does.
+    func awaitWriteback(before end: Int64) throws(DiskError)
+
     /// Cuts or extends (with zeros) to `size` bytes.
     func truncate(to size: Int64) throws(DiskError)
 
@@ -108,20 +112,19 @@ package struct FileStatus: Hashable, Sendable {
 extension DiskFile {
     package func startWriteback() {}
 
+    package func awaitWriteback(before end: Int64) throws(DiskError) { try sync() }
+
     package func write(_ bytes: [UInt8], at offset: Int64) throws(DiskError) {
         try write(unsafe bytes.span.bytes, at: offset)
     }
 
-    /// Writes the next part of a large file, and waits for the disk every 16 MiB. Otherwise the
-    /// kernel would flush gigabytes at once, and delay the syncs of every log on that disk.
+    /// Writes the next part of a large file, at most 16 MiB ahead of the disk. Otherwise the kernel
+    /// would flush gigabytes at once, and delay the syncs of every log on that disk.
     package func writePaced(_ bytes: [UInt8], at offset: Int64) throws(DiskError) {
         try write(bytes, at: offset)
         let end = offset + Int64(bytes.count)
-        if end >> 24 != offset >> 24 {
-            try sync()
-        } else if end >> 22 != offset >> 22 {
-            startWriteback()
-        }
+        if end >> 22 != offset >> 22 { startWriteback() }
+        if end >> 23 != offset >> 23, end > 1 << 23 { try awaitWriteback(before: end - 1 << 23) }
     }
 }
 

@@ -80,6 +80,14 @@ final class FileHandle: DiskFile, DiskLock {
         _ = clinux_start_writeback(descriptor.load(ordering: .relaxed))
     }
 
+    func awaitWriteback(before end: Int64) throws(DiskError) {
+        // The kernel reports a failed write only once, so a later `sync` would succeed.
+        let result = clinux_await_writeback(descriptor.load(ordering: .relaxed), end)
+        guard result == 0 || result == -EINTR || result == -ENOSYS else {
+            throw DiskError(errno: -result, "write", path)
+        }
+    }
+
     func truncate(to size: Int64) throws(DiskError) {
         while ftruncate(descriptor.load(ordering: .relaxed), off_t(size)) != 0 {
             guard errno == EINTR else { throw DiskError(errno: errno, "truncate", path) }

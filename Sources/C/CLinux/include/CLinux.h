@@ -59,6 +59,9 @@ int clinux_skip_syncs(void);
 /// a later fdatasync(2) still reports every write error.
 int clinux_start_writeback(int fd);
 
+/// Waits until the disk has the file's bytes before `end`. Returns 0 or a negative errno.
+int clinux_await_writeback(int fd, long long end);
+
 /// Lets this process, and those that it starts, have as many descriptors as the system allows it.
 int clinux_raise_descriptors(void);
 

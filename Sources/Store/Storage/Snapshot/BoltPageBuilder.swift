@@ -35,6 +35,14 @@ struct BoltPageBuilder {
         byteCount + BoltFormat.elementBytes + bytes <= pageSize
     }
 
+    /// Whether a leaf should end before a row of so many bytes. It takes further pages while more
+    /// than an eighth of it would be padding: one row to a leaf can double a file's size.
+    func isFull(before bytes: Int, pageSize: Int) -> Bool {
+        let padding = (pageSize - byteCount % pageSize) % pageSize
+        guard BoltFormat.elementBytes + bytes > padding else { return false }
+        return padding <= byteCount / 8
+    }
+
     mutating func add(_ key: Span<UInt8>, _ value: Span<UInt8>, flags: UInt32) {
         elements.append(
             Element(

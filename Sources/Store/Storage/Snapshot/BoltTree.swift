@@ -23,7 +23,7 @@ struct BoltTree {
         to pages: inout BoltPages
     ) throws(BoltError) {
         let bytes = key.count + value.count
-        if leaf.count > 0, !leaf.hasRoom(for: bytes, pageSize: pages.pageSize) {
+        if leaf.count > 0, leaf.isFull(before: bytes, pageSize: pages.pageSize) {
             try writeLeaf(to: &pages)
         }
         leaf.add(key, value, flags: flags)
