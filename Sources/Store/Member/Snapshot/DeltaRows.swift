@@ -46,10 +46,10 @@ struct DeltaRows {
         }
     }
 
-    /// The leases that a segment attaches keys to.
+    /// The leases that a segment attaches keys to. Sorted, so that a standby's copies stay alike.
     static func leases(of delta: Delta) -> [Lease] {
         let terms = Dictionary(delta.leases.map { ($0.id, $0.ttl) }) { first, _ in first }
-        return Set(delta.events.map(\.kv.lease)).subtracting([0]).map { id in
+        return Set(delta.events.map(\.kv.lease)).subtracting([0]).sorted().map { id in
             Lease(id: LeaseID(id), grantedTTL: terms[id] ?? shortestTTL)
         }
     }

@@ -1,5 +1,6 @@
 package import EtcdProto
 package import Keyspace
+import Synchronization
 
 /// A keyspace as it was at some revision: the rows of a snapshot up to there, and behind them those
 /// that the deltas after it tell of.
@@ -16,6 +17,8 @@ package final class PastView: BackendView {
     private let base: any BackendView
     private let deltas: Deltas
     private let revision: Int64
+    /// Known once a scan of the keys has decoded every delta, which is slow.
+    private let deltaLeases = Mutex<[LeaseID: Lease]?>(nil)
 
     /// - Parameters:
     ///   - revision: The last one that counts; the base must not have compacted it.
@@ -65,7 +68,9 @@ package final class PastView: BackendView {
         if isDamaged { throw DeltaRows.flaw("snapshot has a record whose key is not a revision") }
         // Rows of the last revisions may have been compacted, but they were there.
         var rows = DeltaRows(after: max(last, compacted))
+        var leases: [LeaseID: Lease] = [:]
         try deltas { delta throws(BackendError) in
+            Self.addLeases(of: delta, to: &leases)
             guard goesOn else { return }
             try rows.add(delta, upTo: revision) { row, value in
                 if let start, row < start { return true }
@@ -74,6 +79,7 @@ package final class PastView: BackendView {
                 return goesOn
             }
         }
+        deltaLeases.withLock { [leases] in $0 = leases }
         let reached = rows.reached
         guard !goesOn || reached >= revision || revision == .max else {
             throw DeltaRows.flaw(
@@ -112,13 +118,25 @@ package final class PastView: BackendView {
             guard known.insert(lease.id.rowKey).inserted else { continue }
             rows.append((key: lease.id.rowKey, value: lease.row))
         }
-        try deltas { delta throws(BackendError) in
-            for lease in DeltaRows.leases(of: delta) where known.insert(lease.id.rowKey).inserted {
-                rows.append((key: lease.id.rowKey, value: lease.row))
-            }
+        for lease in try leasesOfDeltas() where known.insert(lease.id.rowKey).inserted {
+            rows.append((key: lease.id.rowKey, value: lease.row))
         }
         rows.sort { $0.key.lexicographicallyPrecedes($1.key) }
         for row in rows where !body(row.key.span, row.value.span) { return }
+    }
+
+    private func leasesOfDeltas() throws(BackendError) -> [Lease] {
+        if let known = deltaLeases.withLock({ $0 }) { return Array(known.values) }
+        var leases: [LeaseID: Lease] = [:]
+        try deltas { Self.addLeases(of: $0, to: &leases) }
+        return Array(leases.values)
+    }
+
+    /// The first delta that names a lease counts.
+    private static func addLeases(of delta: Delta, to leases: inout [LeaseID: Lease]) {
+        for lease in DeltaRows.leases(of: delta) where leases[lease.id] == nil {
+            leases[lease.id] = lease
+        }
     }
 
     /// Leases that keys had at the revision, where the base is of a later one: it does not have

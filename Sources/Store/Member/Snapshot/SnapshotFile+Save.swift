@@ -1,3 +1,4 @@
+import Checksum
 package import DiskIO
 package import Keyspace
 import Storage
@@ -5,12 +6,13 @@ import Storage
 extension SnapshotFile {
     /// Writes what a view shows into an empty file as a client's `snapshot save` does, with its
     /// checksum behind it, and makes it durable. Then the file is read again from its first page
-    /// on, and must hold what the view does.
+    /// on, and must hold what the view showed.
     package static func save(
         _ view: any BackendView,
         to file: any DiskFile
     ) throws(SnapshotError) -> (summary: SnapshotSummary, status: SnapshotStatus) {
-        let summary = try write(view, to: file)
+        var checksum = CRC32C()
+        let summary = try write(view, to: file) { checksum.update($0) }
         let isRight: Bool
         do throws(DiskError) {
             try SnapshotChecksum.append(to: file)
@@ -19,15 +21,9 @@ extension SnapshotFile {
         } catch {
             throw .file(.disk(error))
         }
-        let rows = try SnapshotView(of: file)
-        do throws(BackendError) {
-            guard isRight, try StoreHash.run(on: rows) == StoreHash.run(on: view) else {
-                throw misread(file)
-            }
-        } catch {
-            throw .backend(error)
-        }
-        return (summary, try SnapshotStatus(of: file))
+        let status = try SnapshotStatus(of: file)
+        guard isRight, status.hash == checksum.value else { throw .backend(misread(file)) }
+        return (summary, status)
     }
 
     /// What was written is not what is there.

@@ -10,9 +10,12 @@ import Storage
 package enum SnapshotFile {
     /// Writes what the view shows into an empty file. The file is valid only when this returns, and
     /// is not synced. The view stays open.
+    ///
+    /// - Parameter written: Is shown the name, keys and values of each bucket, in the file's order.
     package static func write(
         _ view: any BackendView,
-        to file: any DiskFile
+        to file: any DiskFile,
+        written: (Span<UInt8>) -> Void = { _ in }
     ) throws(SnapshotError) -> SnapshotSummary {
         let writer = BoltWriter(file)
         var meta = SnapshotMeta()
@@ -25,8 +28,12 @@ package enum SnapshotFile {
             } catch {
                 throw .file(error)
             }
+            let name = Array(bucket.rawValue.utf8)
+            written(name.span)
             do throws(BackendError) {
                 try view.scan(bucket, from: []) { key, value in
+                    written(key)
+                    written(value)
                     do throws(BoltError) {
                         try writer.add(key, value)
                     } catch {
