@@ -3,7 +3,11 @@ import Testing
 
 struct CPUBudgetTests {
     /// How long a backup takes that needs this much CPU time, in steps of 5 ms.
-    private func seconds(toUse cpuSeconds: Int, writesPerSecond: (Int) -> Int64) -> Int {
+    private func seconds(
+        toUse cpuSeconds: Int,
+        freeCores: Double = 0.5,
+        writesPerSecond: (Int) -> Int64
+    ) -> Int {
         var budget = CPUBudget()
         var (now, second, revision) = (Duration.zero, 0, Int64(1))
         for step in 1...cpuSeconds * 200 {
@@ -12,7 +16,8 @@ struct CPUBudgetTests {
             while now >= .seconds(second + 1) {
                 revision += writesPerSecond(second)
                 second += 1
-                budget.observe(revision: revision, at: .seconds(second))
+                let free = Duration.seconds(second) * freeCores
+                budget.observe(.init(revision: revision, unclaimed: free), at: .seconds(second))
             }
         }
         return second
@@ -26,7 +31,12 @@ struct CPUBudgetTests {
         #expect(seconds(toUse: 2) { _ in 5000 } == 2)
     }
 
-    @Test func `a backup of a busy cluster gets a sixth of a core`() {
+    @Test func `a backup of a busy cluster takes the cores that are left over`() {
+        #expect(seconds(toUse: 60, freeCores: 1.5) { _ in 5000 } == 60)
+        #expect((121...122).contains(seconds(toUse: 62, freeCores: 1) { _ in 5000 }))
+    }
+
+    @Test func `a backup on a saturated machine gets a sixth of a core`() {
         #expect((361...362).contains(seconds(toUse: 62) { _ in 100 }))
     }
 
@@ -37,9 +47,10 @@ struct CPUBudgetTests {
 
     @Test func `waiting earns no burst`() {
         var budget = CPUBudget()
-        budget.observe(revision: 1, at: .zero)
-        budget.observe(revision: 1000, at: .seconds(1))
+        budget.observe(.init(revision: 1, unclaimed: .zero), at: .zero)
+        budget.observe(.init(revision: 1000, unclaimed: .zero), at: .seconds(1))
         #expect(budget.pause(afterUsing: .seconds(2), at: .seconds(600)) == .zero)
-        #expect(budget.pause(afterUsing: .seconds(3), at: .seconds(601)) == .seconds(5))
+        let pause = budget.pause(afterUsing: .seconds(3), at: .seconds(601))
+        #expect((Duration.milliseconds(4999)...Duration.milliseconds(5001)).contains(pause))
     }
 }

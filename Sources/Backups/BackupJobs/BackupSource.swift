@@ -136,11 +136,11 @@ extension BackupSource {
                     return false
                 }
                 size += Int64(bytes.count)
-                tail += bytes
-                if tail.count > sumBytes {
-                    hash.update(data: Array(tail.dropLast(sumBytes)))
-                    tail.removeFirst(tail.count - sumBytes)
-                }
+                // The last bytes so far may be the checksum.
+                tail += bytes.suffix(sumBytes)
+                hash.update(data: tail.dropLast(sumBytes))
+                hash.update(data: bytes.dropLast(sumBytes))
+                tail.removeFirst(max(tail.count - sumBytes, 0))
                 await progress(size, size + left)
                 return true
             }

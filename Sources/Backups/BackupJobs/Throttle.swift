@@ -1,5 +1,6 @@
 import Backup
 import Controller
+import DiskIO
 import Glibc
 import Planning
 import Synchronization
@@ -9,7 +10,7 @@ import SystemClock
 final class Throttle: Sendable {
     private let budget = Mutex(CPUBudget())
 
-    var isLimiting: Bool { budget.withLock { $0.isClusterBusy } }
+    var isLimiting: Bool { budget.withLock { $0.share ?? 1 < 1 } }
 
     /// Samples the cluster's revision until the task is cancelled, then closes `members`.
     func follow(_ urls: [String], through members: any Members) async {
@@ -17,7 +18,8 @@ final class Throttle: Sendable {
         while (try? await Task.sleep(for: .seconds(1))) != nil {
             let revisions = await members.look(at: urls).compactMap(\.probe.revision)
             guard let revision = revisions.max() else { continue }
-            budget.withLock { $0.observe(revision: revision, at: monotonicNow()) }
+            let sample = CPUBudget.Sample(revision: revision, unclaimed: idleTime + usedTime)
+            budget.withLock { $0.observe(sample, at: monotonicNow()) }
         }
         await members.close()
     }
@@ -35,8 +37,19 @@ final class Throttle: Sendable {
         if pause > .zero { sleep(for: pause) }
     }
 
+    private var usedTime: Duration { .microseconds(Glibc.clock()) }
+
+    /// Of all cores since the boot. Zero if it cannot be read, so that none count as spare.
+    private var idleTime: Duration {
+        let bytes = try? FileDisk().open("/proc/uptime", .read).read(at: 0, count: 64)
+        let fields = String(decoding: bytes ?? [], as: UTF8.self).split(
+            whereSeparator: \.isWhitespace
+        )
+        return .seconds(fields.dropFirst().first.flatMap { Double($0) } ?? 0)
+    }
+
     private func nextPause() -> Duration {
-        let used = Duration.microseconds(Glibc.clock())
+        let used = usedTime
         return budget.withLock { $0.pause(afterUsing: used, at: monotonicNow()) }
     }
 }

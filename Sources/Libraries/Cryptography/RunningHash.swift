@@ -44,7 +44,9 @@ package struct RunningHash<Algorithm: HashAlgorithm>: Sendable {
         state = HashState(algorithm: Algorithm.name)
     }
 
-    package mutating func update(data: [UInt8]) {
+    package mutating func update(data: [UInt8]) { update(data: data[...]) }
+
+    package mutating func update(data: ArraySlice<UInt8>) {
         if !isKnownUniquelyReferenced(&state) { state = HashState(copying: state) }
         state.update(data)
     }
@@ -67,8 +69,10 @@ package struct RunningHash<Algorithm: HashAlgorithm>: Sendable {
 
     deinit { unsafe ccrypto_hash_free(handle) }
 
-    func update(_ bytes: [UInt8]) {
-        unsafe ccrypto_hash_update(handle, bytes, bytes.count)
+    func update(_ bytes: ArraySlice<UInt8>) {
+        unsafe bytes.withUnsafeBufferPointer {
+            unsafe ccrypto_hash_update(handle, $0.baseAddress, $0.count)
+        }
     }
 
     func digest(count: Int) -> [UInt8] {

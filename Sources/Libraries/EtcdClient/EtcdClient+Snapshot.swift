@@ -1,4 +1,5 @@
 import EtcdProto
+import FoundationEssentials
 import GRPC
 package import NIOCore
 import SwiftProtobuf
@@ -51,8 +52,6 @@ package struct SnapshotStream {
 
     let endpoint: String
     var messages: ClientStream.Messages
-    /// The rest of the last batch, in reverse order.
-    var arrived: [ByteBuffer] = []
 
     package struct Piece {
         package let bytes: [UInt8]
@@ -60,15 +59,19 @@ package struct SnapshotStream {
         package let left: UInt64
     }
 
-    /// The next bytes, in order; nil at the end.
+    /// All bytes that have arrived since the last call; nil at the end.
     package mutating func next() async -> Result<Piece?, EtcdClientError> {
         do throws(GRPCStatus) {
-            if arrived.isEmpty, let batch = try await messages.nextBatch() {
-                arrived = batch.reversed()
+            guard let batch = try await messages.nextBatch() else { return .success(nil) }
+            var bytes: [UInt8] = []
+            bytes.reserveCapacity(batch.reduce(0) { $0 + $1.readableBytes })
+            var left: UInt64 = 0
+            for message in batch {
+                let answer = try SnapshotResponse(decoding: message)
+                bytes.append(contentsOf: answer.blob)
+                left = answer.remainingBytes
             }
-            guard let message = arrived.popLast() else { return .success(nil) }
-            let answer = try SnapshotResponse(decoding: message)
-            return .success(Piece(bytes: Array(answer.blob), left: answer.remainingBytes))
+            return .success(Piece(bytes: bytes, left: left))
         } catch {
             return .failure(SnapshotStream.failure(error, endpoint))
         }
