@@ -33,8 +33,8 @@ package struct ClusterContext: Sendable {
     let claimViews = ViewCache { ClaimView($0) }
     /// Where the operator's own Pods run.
     var operatorNamespace = ""
-    /// All cached Nodes.
-    var nodes: @Sendable () -> [Object] = { [] }
+    /// The number of zones that have Nodes.
+    var zoneCount: @Sendable () -> Int = { 0 }
     /// The cached EtcdBackups that name the cluster.
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
     /// The simulator replaces these two and `sleep`.

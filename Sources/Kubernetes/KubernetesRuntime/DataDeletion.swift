@@ -1,4 +1,4 @@
-import ClusterAPI
+package import ClusterAPI
 package import Controller
 package import KubernetesAPI
 package import Logging
@@ -78,14 +78,16 @@ package final class DataDeletion: Sendable {
     }
 
     /// Does what is due, and logs failures. No worker may start during the call.
-    package func advance() async {
+    ///
+    /// - Parameter isWatched: The EtcdCluster is cached, so its deletion will be noted.
+    package func advance(isWatched: (ClusterName) -> Bool = { _ in false }) async {
         let known = state.withLock { $0 }
         let now = clocks.monotonicNow()
         if let last = known.advancedAt, now - last < Self.interval { return }
         state.withLock { $0.advancedAt = now }
         for namespace in known.unlisted {
             do throws(APIError) {
-                try await holdUnwatchedDeletions(in: namespace)
+                try await holdUnwatchedDeletions(in: namespace, isWatched)
             } catch {
                 logger.warning("cannot find pending deletions", metadata: ["error": "\(error)"])
             }
@@ -108,12 +110,15 @@ package final class DataDeletion: Sendable {
     }
 
     /// Keeps, and reports, the data of clusters that were deleted before this process started.
-    private func holdUnwatchedDeletions(in namespace: String?) async throws(APIError) {
+    private func holdUnwatchedDeletions(
+        in namespace: String?,
+        _ isWatched: (ClusterName) -> Bool
+    ) async throws(APIError) {
         let key = MetadataKey.uid
         var missing = SpecMissing(lasting: .zero, sourceReadable: true, vanishedTogether: 1)
         missing.doubt = "this operator started after the EtcdCluster was deleted"
         for stored in try await api.list(.configMaps, namespace: namespace, labelSelector: key) {
-            guard let record = stored.storedRecord,
+            guard stored.labeledCluster.map(isWatched) != true, let record = stored.storedRecord,
                 case .held(let why) = missing.verdict(record.accepted.spec, record),
                 try await !exists(record.cluster)
             else { continue }

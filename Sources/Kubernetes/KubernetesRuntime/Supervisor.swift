@@ -40,6 +40,7 @@ final class Supervisor: Sendable {
     private let logger: Logger
     private let scopes: [Scope]
     private let nodes: Informer
+    private let zones = ZoneCounter()
     private let deletion: DataDeletion
     private let fleet = Fleet(sharesMachine: false)
     private let threads: [WorkerThread] = (0..<4).map { _ in WorkerThread() }
@@ -146,7 +147,8 @@ final class Supervisor: Sendable {
                 await reportUnmatched(users: scope.users, scope.clusters, api: api, logger: logger)
             }
             // In this loop, so that no worker starts on data that is being deleted.
-            if !synced.isEmpty { await deletion.advance() }
+            let workers = allWorkers
+            if !synced.isEmpty { await deletion.advance { workers[$0]?.task.isCancelled == false } }
             // An informer does not announce its first list if that is empty.
             let delay: Duration = synced.count == scopes.count ? .seconds(10) : .milliseconds(250)
             await changed.wait(atMost: delay)
@@ -271,7 +273,9 @@ final class Supervisor: Sendable {
             logger: logger
         )
         context.operatorNamespace = configuration.operatorNamespace
-        context.nodes = { [nodes] in nodes.objects }
+        context.zoneCount = { [nodes, zones] in
+            zones.count(of: nodes.objects, at: Clocks.machine.monotonicNow())
+        }
         context.backupRequests = {
             EtcdBackup.requests(for: name, in: scope.backups.objects(in: group))
         }

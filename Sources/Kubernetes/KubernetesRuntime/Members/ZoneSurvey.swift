@@ -6,12 +6,9 @@ import Synchronization
 
 /// Finds the members' zones, and whether one zone's failure would needlessly cost the quorum.
 package final class ZoneSurvey: Sendable {
-    /// There may be thousands of nodes, and hundreds of clusters.
-    private static let interval = Duration.seconds(60)
 
     private let context: ClusterContext
     private let reader: ObjectReader
-    private let counted = Mutex<(zones: Int, at: Duration)?>(nil)
 
     init(_ context: ClusterContext) {
         self.context = context
@@ -28,7 +25,7 @@ package final class ZoneSurvey: Sendable {
         let spec = record.accepted.spec
         guard voters.count == spec.replicas, spec.pod.nodeSelector[NodeView.zoneLabel] == nil
         else { return (zones, nil) }
-        return (zones, Self.warning(forVotersIn: voters, of: zoneCount))
+        return (zones, Self.warning(forVotersIn: voters, of: context.zoneCount()))
     }
 
     /// - Parameter available: The number of zones that have nodes.
@@ -46,11 +43,18 @@ package final class ZoneSurvey: Sendable {
             + "`kubectl etcd-operator replace`"
     }
 
-    private var zoneCount: Int {
-        let now = context.clocks.monotonicNow()
-        if let last = counted.withLock({ $0 }), now - last.at < Self.interval { return last.zones }
-        let count = Set(context.nodes().compactMap { $0.label(NodeView.zoneLabel) }).count
-        counted.withLock { $0 = (count, now) }
-        return count
+}
+
+/// Counts the zones once a minute for all clusters, since there may be thousands of nodes.
+final class ZoneCounter: Sendable {
+    private let counted = Mutex<(zones: Int, at: Duration)?>(nil)
+
+    func count(of nodes: @autoclosure () -> [Object], at now: Duration) -> Int {
+        counted.withLock { last in
+            if let last, now - last.at < .seconds(60) { return last.zones }
+            let count = Set(nodes().compactMap { $0.label(NodeView.zoneLabel) }).count
+            last = (count, now)
+            return count
+        }
     }
 }
