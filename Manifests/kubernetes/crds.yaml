@@ -2680,6 +2680,9 @@ spec:
                         x-kubernetes-validations:
                         - rule: has(self.name) && has(self.key)
                           message: name and key are required
+                  allMembers:
+                    type: boolean
+                    description: If true, each of spec.replicas members keeps the data, so that a promotion starts them all. Otherwise it starts one, and the others join.
                   promote:
                     type: boolean
                     description: If true, the standby stops following and serves the data that it has. This cannot be undone, and does not stop the source.

@@ -70,6 +70,48 @@ extension EndToEndTests {
             }
         }
 
+        @Test func `a standby with all members has a quorum from its first write`() async throws {
+            try await sideBySide([Kind.ours, .current]) { kind in
+                let store = try TemporaryDirectory("etcd-operator-standby")
+                defer { store.remove() }
+                let backup = """
+                    backup: { store: { file: { path: \(store.path) } },
+                        continuous: { enabled: true, flushInterval: 1s } }
+                    """
+                let source = try await RunningCluster.start(spec: try Self.spec(kind, backup))
+                let fields = "\(backup)\n  standby: { cluster: quickstart, allMembers: true }"
+                let network = "{ basePort: \(RunningCluster.nextPort()) }"
+                let text = try LoadedCluster.spec(kind, 3, network, fields)
+                let standby = try RunningCluster(spec: text)
+                // The first key is copied, and the second is applied to each copy.
+                for key in ["a", "b"] {
+                    try await source.putAndAwaitLog(key)
+                    try await standby.awaitData(of: source)
+                    let wait = try await standby.operatorCommand("rollout", "status", "quickstart")
+                    try #require(wait.status == 0, "\(wait.errors)")
+                }
+                let expected = try await source.pairs()
+                await source.stop()
+                let promoted = text.replacing(
+                    "allMembers: true",
+                    with: "allMembers: true, promote: true"
+                )
+                try Data(promoted.utf8).write(
+                    to: URL(fileURLWithPath: standby.spec),
+                    options: .atomic
+                )
+                try await standby.waitUntilServing()
+
+                #expect(try await standby.pairs() == expected)
+                let hashes = try await standby.etcdctl("endpoint", "hashkv", "--cluster")
+                    .split(separator: "\n").map { $0.split(separator: ", ")[1] }
+                #expect(hashes.count == 3 && Set(hashes).count == 1)
+                let events = try await standby.operatorCommand("events", "quickstart").output
+                #expect(events.contains("StandbyPromoted") && !events.contains("LearnerAdded"))
+                await standby.stop()
+            }
+        }
+
         @Test func `a standby reports a gap, and follows the second store when the first is gone`()
             async throws
         {

@@ -87,7 +87,7 @@ import Testing
         let next = try #require(record.successor(from: source))
         try await records.save(record)
         schedulePod(next.members[0].name)
-        _ = await runtime.seedAbsence(of: record)
+        _ = await runtime.seedAbsences(of: record)
         try await expectFencing(after: next)
     }
 

@@ -26,7 +26,9 @@ import Testing
     @Test func `each activity is read as it was written`() throws {
         let seed = try #require(Self.seed)
         let rebuilds: [Rebuild] = [
-            .standby, .cloning(Self.recovery), .preparing(seed), .switching(Self.recovery, nil),
+            .standby(nil), .standby(seed), .cloning(Self.recovery, nil), .preparing(seed),
+            .switching(Self.recovery, nil),
+            .cloning(Self.recovery, seed),
             .switching(Self.recovery, seed),
         ]
         for activity in [.planned, .bootstrapping, .serving] + rebuilds.map(Activity.rebuilding) {
@@ -35,16 +37,16 @@ import Testing
     }
 
     @Test func `a member's copy of a standby's record from an older release is a standby`() throws {
-        let copy = stored(.rebuilding(.standby)).replacing("\"planned\"", with: "\"started\"")
+        let copy = stored(.rebuilding(.standby(nil))).replacing("\"planned\"", with: "\"started\"")
         #expect(copy.contains("\"started\""))
-        #expect(try read(copy).activity == .rebuilding(.standby))
+        #expect(try read(copy).activity == .rebuilding(.standby(nil)))
         let promoted = copy.replacing("\"started\"", with: "\"bootstrapped\"")
         #expect(try read(promoted).activity == .serving)
     }
 
     @Test func `fields that contradict each other are refused`() {
 
-        let planned = stored(.rebuilding(.cloning(Self.recovery)))
+        let planned = stored(.rebuilding(.cloning(Self.recovery, nil)))
             .replacing("\"started\"", with: "\"planned\"")
         #expect(throws: (any Error).self) { try read(planned) }
     }
@@ -61,7 +63,9 @@ import Testing
         let switching = record(.rebuilding(.switching(Self.recovery, nil)))
         #expect(obstacle(to: .users, switching) == "the cluster is being restored or recovered")
         #expect(obstacle(to: .shutdown, switching) == nil)
-        #expect(obstacle(to: .backups, record(.rebuilding(.standby))) == "the cluster is a standby")
+        #expect(
+            obstacle(to: .backups, record(.rebuilding(.standby(nil)))) == "the cluster is a standby"
+        )
         let down = edited(record(.serving)) { $0.want(.down) }
         #expect(obstacle(to: .backups, down) == "the cluster is down")
         #expect(obstacle(to: .restore, down) == nil)

@@ -316,7 +316,7 @@ import Testing
         recovery.deferred = DeferredSalvage(revision: revision, appliedIndex: 4)
         desk.record?.recovery = recovery
         if change == "authentication" { desk.record?.accepted.spec.auth.enabled = false }
-        if change == "data" { try desk.disk.removeAll(desk.directory.member("orders-3").data) }
+        if change == "data" { try desk.disk.removeAll(desk.directory.member("orders-4").data) }
         try await desk.run(chooseNewest)
         var seen = await desk.observe()
         seen.spec.restore = ClusterSpec.Restore()
@@ -327,9 +327,29 @@ import Testing
 
         let builds = desk.tools.restored.withLock { $0 }
         let last = try #require(builds.last)
-        #expect(builds.count == (change == "nothing" ? 1 : 2))
+        #expect(builds.count == (change == "nothing" ? 3 : 6))
         #expect(last.salvaged.bump >= revision + 1_000_000_000)
-        #expect(last.token == desk.known.token && last.peerURL == desk.known.members[0].peerURL)
+        let members = desk.known.members.map { ($0.name, $0.peerURL) }
+        for build in builds.suffix(3) {
+            #expect(build.token == desk.known.token && build.salvaged == last.salvaged)
+            #expect(build.cluster == Dictionary(uniqueKeysWithValues: members))
+        }
+    }
+
+    @Test func `one seed is built if several could not be`() async throws {
+        let desk = try Desk()
+        desk.record?.reserveSeed(at: Timestamp(seconds: 1))
+        for step in [chooseNewest, .rebuild(.salvage)] { try await desk.run(step) }
+        desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
+        _ = await desk.fails(.rebuild(.buildSeed))
+        desk.tools.failure.withLock { $0 = nil }
+        #expect(await desk.observe().otherSeedsAbsence?.message.contains("it was killed") == true)
+        for step in [Step.rebuild(.keepOneSeed), .rebuild(.buildSeed)] { try await desk.run(step) }
+
+        #expect(desk.known.members.map(\.name) == ["orders-3"])
+        #expect(desk.known.nextOrdinal == 6)
+        #expect(desk.names("members/orders-4") == nil && desk.names("members/orders-5") == nil)
+        #expect(desk.tools.restored.withLock { $0.last?.cluster.count } == 1)
     }
 
     @Test func `a withdrawn restore leaves no seed behind`() async throws {
@@ -342,7 +362,7 @@ import Testing
             try await desk.run(step)
         }
         #expect(desk.known.reservedSeed == nil)
-        #expect(desk.names("members/orders-3") == nil)
+        #expect(desk.names("members")?.contains { $0 >= "orders-3" } == false)
     }
 
     @Test func `a deferred safety backup passes over deleted data`() async throws {
@@ -477,6 +497,8 @@ import Testing
         // What was begun of the new member is not taken for one when the recovery is called off.
         try await desk.run(.rebuild(.cancelRecovery))
         #expect(desk.recovery == nil && desk.names("recovery") == nil)
+        #expect(desk.known.seedNames.first == "orders-3" && desk.known.nextOrdinal > 3)
+        try await desk.run(.rebuild(.releaseSeed))
         #expect(desk.directory.member("orders-3").state(in: desk.known) == .gone)
     }
 

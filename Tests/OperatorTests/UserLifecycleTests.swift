@@ -111,7 +111,7 @@ import Testing
 
     @Test func `a promotion applies the password that was written for the standby`() async throws {
         let running = try await runningStage()
-        let standby = try restart(running) { $0.activity = .rebuilding(.standby) }
+        let standby = try restart(running) { $0.activity = .rebuilding(.standby(nil)) }
         let users: [String: String] = ["shop": Self.read, "root": Self.read]
         standby.declare(Self.spec, users: users.merging(["cart": ""]) { first, _ in first })
         await standby.pass(3)

@@ -94,7 +94,7 @@ import Testing
     @Test func `paused, hibernated, standby and pinned clusters are excluded`() {
         #expect(state { $0.accepted.spec.paused = true } == .excluded("it is paused"))
         #expect(state { $0.accepted.spec.replicas = 0 } == .excluded("it is hibernated"))
-        #expect(state { $0.activity = .rebuilding(.standby) } == .excluded("it is a standby"))
+        #expect(state { $0.activity = .rebuilding(.standby(nil)) } == .excluded("it is a standby"))
         #expect(state { $0.accepted.spec.image = "a" } == .excluded("spec.image pins it to a"))
     }
 }

@@ -76,12 +76,38 @@ import Testing
         #expect(plan(seen).steps == [build])
         seen.runningStep = build
         #expect(plan(seen).steps.isEmpty)
-        #expect(report(seen).restore?.message.contains("building the first member") == true)
+        #expect(report(seen).restore?.message.contains("building the members") == true)
         seen.runningStep = nil
         seen.seedBuild = SeedBuild(seed: "orders-3", restore: Self.prepared, at: .zero)
         #expect(plan(seen).steps == [begin])
         seen.seedBuild?.restore.snapshot = "restore/snapshot-0.db"
         #expect(plan(seen).steps == [build])
+    }
+
+    @Test func `the seeds take the old members' ports, and a disk each`() throws {
+        var record = reserved().known
+        record.applied.spec.storage.paths = ["/a", "/b", "/c"]
+        let next = try #require(record.successor(like: "orders-1", token: "t"))
+        #expect(next.slots == [1, 0, 2].map { record.slots[$0] })
+        #expect(next.members.map(\.disk) == ["/a", "/b", "/c"])
+        record.members.removeLast(2)
+        #expect(record.successor(like: "orders-0", token: "t")?.flaw == nil)
+    }
+
+    @Test func `seeds without room are given up at once, and no member stops for them`() {
+        var seen = reserved()
+        seen.otherSeedsAbsence = noRoom
+        #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
+    }
+
+    @Test(arguments: [(false, 120), (true, 15)])
+    func `other seeds are awaited briefly if clients wait`(isStopped: Bool, seconds: Int64) {
+        var seen = isStopped ? building() : reserved()
+        seen.seedAbsence = nil
+        seen.otherSeedsAbsence = Absence("orders-4: its Pod is starting", isTransient: true)
+        seen.otherSeedsAwaitedSince = seen.now.monotonic
+        #expect(plan(later(seconds - 1, seen)).steps.isEmpty)
+        #expect(plan(later(seconds, seen)).steps == [.rebuild(.keepOneSeed)])
     }
 
     @Test func `a stopped cluster is restored at once`() {
@@ -110,10 +136,10 @@ import Testing
         var seen = reserved()
         var record = seen.known
         record.allocateMember(in: .init(address: "127.0.0.1", block: record.block, number: 5))
-        #expect(record.members.last?.name == "orders-4")
+        #expect(record.members.last?.name == "orders-6")
         let next = record.successor(like: "orders-0", token: "t")
-        #expect(next?.members.map(\.name) == ["orders-3"])
-        #expect(next?.nextOrdinal == 5 && next?.reservedSeed == nil)
+        #expect(next?.members.map(\.name) == ["orders-3", "orders-4", "orders-5"])
+        #expect(next?.nextOrdinal == 7 && next?.reservedSeed == nil)
         seen.spec.restore = nil
         #expect(plan(seen).steps == [.rebuild(.releaseSeed)])
         seen.runningStep = build

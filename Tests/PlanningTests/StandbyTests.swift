@@ -26,7 +26,7 @@ import Testing
     private func following(fetchedAgo seconds: Int64 = 2) -> Observation {
         var record = Orders.record(.planned, launched: false)
         record.members.removeLast(2)
-        record.activity = .rebuilding(.standby)
+        record.activity = .rebuilding(.standby(nil))
         var seen = Orders.cluster(record, directory: .empty, running: false)
         seen.spec = declared().spec
         var staged = StagedData(at: Self.ago(100))
@@ -62,6 +62,30 @@ import Testing
         #expect(message == "a standby runs no members until it is promoted")
         #expect(plan(following(fetchedAgo: 5)).jobs.map(\.kind) == [.fetching])
         #expect(report(following(fetchedAgo: 400)).condition(.ready)?.reason == "StandbyBehind")
+    }
+
+    @Test func `with allMembers it is ready once the others have copies`() {
+        var seen = following()
+        seen.spec.standby?.allMembers = true
+        #expect(plan(seen).steps == [.rebuild(.reserveStandbyCopies)])
+        seen = seen.with { $0.reserveSeed(at: Self.now) }
+        #expect(plan(seen).steps == [.rebuild(.copyStandby)])
+        #expect(report(seen).condition(.ready)?.message.contains("only one member") == true)
+        seen.staged?.copies = ["orders-3", "orders-4"]
+        #expect(plan(seen).steps.isEmpty && report(seen).condition(.ready)?.status == .true)
+        seen.spec.standby?.allMembers = false
+        #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
+    }
+
+    @Test func `a promotion waits for no copy`() {
+        var seen = following().with { $0.reserveSeed(at: Self.now) }
+        seen.spec.standby?.allMembers = true
+        seen.promotionAsked = Self.ago(3)
+        #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
+        seen.staged?.copies = ["orders-3", "orders-4"]
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: nil))])
+        seen.otherSeedsAbsence = Absence("its Pod is starting", isTransient: true)
+        #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
 
     @Test func `a fetch is applied only to the data that it was ordered for`() {

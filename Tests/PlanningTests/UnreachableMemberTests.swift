@@ -231,7 +231,7 @@ import Testing
             undecided: 0,
             token: "t2"
         )
-        #expect(record.seed(of: source)?.member.peerURL == "http://orders-3.d.svc:2380")
+        #expect(record.seeds(of: source)?.members[0].peerURL == "http://orders-3.d.svc:2380")
     }
 }
 

@@ -58,7 +58,7 @@ spec.service: ["annotations","externalTrafficPolicy","labels","loadBalancerClass
 spec.settings: ["autoCompaction","electionTimeout","extraArgs","heartbeatInterval","maxRequestBytes","snapshotCount","writeLog"]
 spec.settings.autoCompaction: ["mode","retention","revisions"]
 spec.settings.writeLog: ["prefixes"]
-spec.standby: ["cluster","encryption","promote","secondary","store","timeline"]
+spec.standby: ["allMembers","cluster","encryption","promote","secondary","store","timeline"]
 spec.standby.encryption: ["keyFile","keySecretRef"]
 spec.standby.encryption.keySecretRef: ["key","name"]
 spec.standby.secondary: ["store"]

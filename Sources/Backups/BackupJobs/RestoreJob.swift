@@ -465,12 +465,14 @@ extension ClusterDirectory {
 
     /// Removes the files fetched for a restore, unless a restore job is running.
     package func dropPreparedRestore() throws(OperatorError) {
-        // A finished restore has already removed everything. Do not wait for a running job.
-        guard preparedRestore() != nil, restorePlace.underWay() == nil else { return }
+        // Do not wait for a running job.
+        guard let prepared = preparedRestore(), restorePlace.underWay() == nil else { return }
+        let hasRun = try record()?.hasRestored(prepared.id) == true
         try onDisk { () throws(DiskError) in
             guard let lock = try restorePlace.enter() else { return }
             defer { lock.release() }
-            // Remove the state file first: without it, nothing refers to the other files.
+            if hasRun { try PipedSnapshot.remove(source: prepared.source, in: self) }
+            // Remove the state file next: without it, nothing refers to the other files.
             try disk.remove(restorePlace.path + "/state.json")
             for name in try disk.list(restorePlace.path) where name.hasPrefix("snapshot") {
                 try disk.remove("\(restorePlace.path)/\(name)")

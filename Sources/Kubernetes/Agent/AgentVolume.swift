@@ -72,8 +72,9 @@ struct AgentVolume: Sendable {
 
     var receivedPath: String { "\(directory.path)/\(Self.receivedSnapshot)" }
 
-    /// Throws unless a recovery can have made a snapshot with this name.
+    /// Throws unless a recovery can have made a snapshot with this name, or it is a standby's data.
     func salvagedPath(_ name: String) throws(OperatorError) -> String {
+        if name == Order.stagedFile { return "\(directory.member(member).path)/\(name)" }
         let parts = name.split(separator: "/")
         // etcd's snapshot is the database in the copy of its data.
         let snapshots = ["salvaged.db", "data/member/snap/db"]

@@ -147,27 +147,38 @@ extension MemberAgent {
         case .readSnapshot(let path, let offset):
             result = try volume.readChunk(of: volume.salvagedPath(path), at: offset)
         case .writeSnapshot(let chunk, let offset):
+            transfer.downloaded.withLock { $0 = nil }
             try volume.writeSnapshot(chunk, at: offset)
         case .transfer(let order):
             let target = volume.receivedPath
             result = try transfer.execute(order, target: target, locate: volume.salvagedPath)
-        case .seed(let seed, var snapshot, let sha256, let token, let record, let rootUsers):
+        case .seed(
+            let seed,
+            var snapshot,
+            let sha256,
+            let token,
+            let record,
+            let rootUsers,
+            let all
+        ):
             try checkIsSeed(seed.name, in: record)
-            guard try volume.sha256(of: volume.receivedPath) == sha256 else {
-                // Not `.damaged`, which would blame the survivor's data.
-                throw OperatorError(.state, "the snapshot changed on its way to \(member)")
-            }
+            try checkReceived(is: sha256)
             try volume.initialize(for: record)
             snapshot.snapshot = AgentVolume.receivedSnapshot
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
-            try await volumes.seed(seed, from: snapshot, token: token, in: record)
+            try await volumes.seed(
+                [seed],
+                of: all ?? [seed],
+                from: snapshot,
+                token: token,
+                in: record
+            )
+            result.flag = true
             _ = try await volumes.clearRecoveryWork()
         case .stageStandby(var fetched, let sha256, let record):
-            if fetched != nil, try volume.sha256(of: volume.receivedPath) != sha256 {
-                throw OperatorError(.state, "the file changed on its way to \(member)")
-            }
+            if fetched != nil { try checkReceived(is: sha256) }
             fetched?.snapshot = AgentVolume.receivedSnapshot
             result.standby = try await volumes.stage(fetched, for: member, in: record)
             _ = try await volumes.clearRecoveryWork()
@@ -175,7 +186,13 @@ extension MemberAgent {
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
-            try await volumes.promote(point, in: record)
+            try await volumes.promote(point, of: member, in: record)
+        case .installStandby(let point, let sha256, let record):
+            try checkIsSeed(member, in: record)
+            try checkReceived(is: sha256)
+            try volume.initialize(for: record)
+            try await volumes.stamp(member, in: record)
+            try volumes.install(volume.receivedPath, as: point, for: member)
         case .clearSeed(let record):
             try checkIsSeed(member, in: record)
             result.flag = try await volumes.clearSeed(member)
@@ -195,6 +212,13 @@ extension MemberAgent {
             }
         }
         return result
+    }
+
+    private func checkReceived(is sha256: String?) throws(OperatorError) {
+        if let known = transfer.downloaded.withLock({ $0 }), known == sha256 { return }
+        if try volume.sha256(of: volume.receivedPath) == sha256 { return }
+        // Not `.damaged`, which would blame the source's data.
+        throw OperatorError(.state, "the snapshot changed on its way to \(identity.member)")
     }
 
     private func checkUnused() async throws(OperatorError) {

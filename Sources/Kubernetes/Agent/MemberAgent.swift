@@ -128,6 +128,7 @@ package final class MemberAgent: Sendable {
         }
         let cursor = AgentReport.Cursor(agent: instance, exits: known.exitCount)
         var report = AgentReport(cursor: cursor, volume: observed)
+        report.buildsSeedsTogether = true
         let now = clocks.monotonicNow()
         if case .running(let id, let since) = process.state {
             report.processID = id

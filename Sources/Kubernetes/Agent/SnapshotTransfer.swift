@@ -21,6 +21,9 @@ final class SnapshotTransfer: Sendable {
     private let certificates = Mutex<Certificates?>(nil)
     private let server = Mutex<MutualTLSServer?>(nil)
 
+    /// The SHA-256 of the last download, until something else is written in its place.
+    let downloaded = Mutex<String?>(nil)
+
     init(disk: any Disk) {
         self.disk = disk
     }
@@ -42,7 +45,11 @@ final class SnapshotTransfer: Sendable {
         switch order {
         case .offer(let name, let authority):
             result.size = try offer(locate(name), to: authority, as: own)
-        case .download(let source): result.sha256 = try download(source, to: target, as: own)
+        case .download(let source):
+            downloaded.withLock { $0 = nil }
+            let digest = try download(source, to: target, as: own)
+            downloaded.withLock { $0 = digest }
+            result.sha256 = digest
         case .withdraw: withdraw()
         }
         return result

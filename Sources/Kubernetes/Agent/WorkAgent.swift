@@ -102,7 +102,7 @@ package final class WorkAgent: Sendable {
             result.job = try start(job)
         case .cancelFetch:
             await work.cancelFetch()
-        case .dropFetchedSnapshot:
+        case .dropFetchedSnapshot, .clearFetchedSnapshot:
             try await work.dropFetchedSnapshot()
         case .readSnapshot(let path, let offset):
             result = try volume.snapshots.readChunk(of: volume.fetchedPath(path), at: offset)
@@ -119,8 +119,7 @@ package final class WorkAgent: Sendable {
             try receiving.withLock { _ throws(OperatorError) in
                 try volume.keepSafetyBackup(of: record, sha256: sha256)
             }
-        case .clearFetchedSnapshot:
-            try volume.clearFetchedSnapshot()
+
         }
         return result
     }

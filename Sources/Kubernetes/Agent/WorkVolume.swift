@@ -92,14 +92,6 @@ struct WorkVolume: Sendable {
         return path
     }
 
-    func clearFetchedSnapshot() throws(OperatorError) {
-        let source = directory.preparedRestore()?.source
-        try onDisk { () throws(DiskError) in
-            if let source { try PipedSnapshot.remove(source: source, in: directory) }
-            try disk.removeAll(directory.path + "/restore")
-        }
-    }
-
     func keepSafetyBackup(of record: ClusterRecord, sha256: String) throws(OperatorError) {
         guard let recovery = record.recovery, let restore = recovery.restore,
             recovery.source != nil, recovery.salvaged != nil

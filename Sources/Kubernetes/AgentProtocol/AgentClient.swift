@@ -87,7 +87,7 @@ package final class AgentClient: AgentConnection {
             case .salvage, .seed, .transfer(.download), .stageStandby, .promoteStandby:
                 .seconds(1800)
             // It reads the whole database too.
-            case .readSnapshot: .seconds(1800)
+            case .readSnapshot, .installStandby: .seconds(1800)
             case .walEnd, .isAuthenticationEnabled: .seconds(120)
             case .clusterVersion, .verifyWAL, .clearSeed, .clearRecoveryWork: .seconds(120)
             case .updateCopy, .replaceCertificates: .seconds(3)

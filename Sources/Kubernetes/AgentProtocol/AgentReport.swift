@@ -53,6 +53,8 @@ package struct AgentReport: Sendable, Codable {
     package var revision: UInt64?
     /// Nil if the agent is too old for TLS.
     package var certificates: CertificateFiles?
+    /// Nil if the agent is too old to build one of several seeds.
+    package var buildsSeedsTogether: Bool?
 
     package init(cursor: Cursor, volume: VolumeObservation) {
         self.cursor = cursor

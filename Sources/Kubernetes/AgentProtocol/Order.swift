@@ -37,13 +37,15 @@ package indirect enum Order: Sendable, Codable {
     case transfer(order: TransferOrder)
     /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
     /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
+    /// `cluster` is all of the new members, if there are several. An agent that knows it sets `flag`.
     case seed(
         member: ClusterRecord.Member,
         snapshot: Recovery.Salvaged,
         sha256: String,
         token: String,
         record: ClusterRecord,
-        rootUsers: SecretText? = nil
+        rootUsers: SecretText? = nil,
+        cluster: [ClusterRecord.Member]? = nil
     )
     /// Sets `flag`, to false if it must be repeated. Refused for a member that `record` names.
     case clearSeed(record: ClusterRecord)
@@ -59,6 +61,11 @@ package indirect enum Order: Sendable, Codable {
     case stageStandby(fetched: PreparedRestore?, sha256: String?, record: ClusterRecord)
     /// `rootUsers` is as for `seed`.
     case promoteStandby(point: StandbyPoint, record: ClusterRecord, rootUsers: SecretText?)
+    /// Makes the received file, if it has this hash, a copy of the standby's data.
+    case installStandby(point: StandbyPoint, sha256: String, record: ClusterRecord)
+
+    /// The path by which a standby's first member offers its data for `installStandby`.
+    package static let stagedFile = "standby/store/data.mdb"
 
     /// Sorts the orders of all operators that a cluster has had.
     package struct Serial: Hashable, Comparable, Sendable, Codable {

@@ -44,6 +44,7 @@ package indirect enum WorkOrder: Sendable, Codable {
     /// Durably keeps what `writeSnapshot` stored, if it has this hash, for the next backup to
     /// upload. `record` is in the phase `retiring` of a restore.
     case keepSafetyBackup(record: ClusterRecord, sha256: String)
+    /// What earlier operators send for `dropFetchedSnapshot`.
     case clearFetchedSnapshot
 }
 

@@ -2,6 +2,7 @@ import BackupJobs
 import ClusterAPI
 package import Controller
 import DiskIO
+import Logging
 import Machine
 package import Planning
 import StateFiles
@@ -16,7 +17,11 @@ extension DirectoryVolumes {
     }
 
     package func clearSeed(_ member: String) async throws(OperatorError) -> Bool {
-        guard try clear(directory.member(member).path) else { return false }
+        let files = directory.member(member)
+        let target = try onDisk { () throws(DiskError) in try directory.disk.target(of: files.path)
+        }
+        guard try clear(files.path) else { return false }
+        if let target { removeSeed(at: target) }
         // The record is about to forget it, so a power loss must not bring it back.
         let (disk, members) = (directory.disk, directory.path + "/members")
         try onDisk { () throws(DiskError) in
@@ -25,12 +30,21 @@ extension DirectoryVolumes {
         return true
     }
 
+    /// The seed may be given up because its disk has failed, so a failure only leaves a copy there.
+    private func removeSeed(at target: String) {
+        do throws(DiskError) {
+            try directory.disk(at: target.parent.parent).removeAll(target)
+        } catch {
+            logger.warning("cannot delete an unused new member", metadata: ["error": "\(error)"])
+        }
+    }
+
     package func releaseSeed(_ member: String) async throws(OperatorError) -> Bool {
         try await clearSeed(member)
     }
 
-    /// The seed takes the slot of an old member.
-    package func seedAbsence(of record: ClusterRecord) async -> Absence? { nil }
+    /// The seeds take the slots of old members.
+    package func seedAbsences(of record: ClusterRecord) async -> [String: Absence] { [:] }
 
     /// A directory can be read without its member.
     package func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
@@ -106,28 +120,68 @@ extension DirectoryVolumes {
     }
 
     package func seed(
-        _ member: ClusterRecord.Member,
+        _ members: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        let files = directory.member(member.name)
-        try files.stamp(record)
-        let auth = record.restoredAuth(of: member)
-        let first = FirstMember(
-            snapshot: "\(directory.path)/\(snapshot.snapshot)",
-            salvaged: snapshot,
-            data: files.data,
-            name: member.name,
-            peerURL: member.peerURL,
-            token: token,
-            isEtcd: member.launch?.isEmbedded == false,
-            disablesAuth: auth == .disabled,
-            rootUsersFile: auth == .managed ? directory.passwords.path : nil,
-            log: "\(files.path)/log/restore.log"
-        )
-        try await tools.restore(first)
-        // The last scan may have found the tool, which would then pass for a foreign process.
+        if members.count > 1 { try checkSpace(forSeeds: members, from: snapshot) }
+        try await seed(members, of: members, from: snapshot, token: token, in: record)
+    }
+
+    /// The old members may be serving from the same disks.
+    private func checkSpace(
+        forSeeds members: [ClusterRecord.Member],
+        from snapshot: Recovery.Salvaged
+    ) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            let size =
+                try directory.disk.status("\(directory.path)/\(snapshot.snapshot)")?.size ?? 0
+            for member in members {
+                // Upstream etcd's database is made from a copy in our own format.
+                let copies = 2 * Int64(members.count { $0.disk == member.disk })
+                let disk = member.disk.map(directory.disk(at:)) ?? directory.disk
+                let place = member.disk ?? directory.path
+                try disk.checkRoom(for: copies * size, to: "build the new members in", place)
+            }
+        }
+    }
+
+    /// Builds some members of a new cluster.
+    ///
+    /// - Parameter cluster: All of its members.
+    package func seed(
+        _ members: [ClusterRecord.Member],
+        of cluster: [ClusterRecord.Member],
+        from snapshot: Recovery.Salvaged,
+        token: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) {
+        var restores: [FirstMember] = []
+        for member in members {
+            let files = directory.member(member.name)
+            if let disk = member.disk { try files.create(on: disk, of: record) }
+            try files.stamp(record)
+            let auth = record.restoredAuth(of: member)
+            var first = FirstMember(
+                snapshot: "\(directory.path)/\(snapshot.snapshot)",
+                salvaged: snapshot,
+                data: files.data,
+                name: member.name,
+                peerURL: member.peerURL,
+                token: token,
+                isEtcd: member.launch?.isEmbedded == false,
+                disablesAuth: auth == .disabled,
+                rootUsersFile: auth == .managed ? directory.passwords.path : nil,
+                log: "\(files.path)/log/restore.log"
+            )
+            first.cluster = Dictionary(uniqueKeysWithValues: cluster.map { ($0.name, $0.peerURL) })
+            restores.append(first)
+        }
+        _ = try await restores.concurrentMap { [tools] member throws(OperatorError) in
+            try await tools.restore(member)
+        }
+        // The last scan may have found a tool, which would then pass for a foreign process.
         try processes.adopt(ifOlderThan: .zero)
     }
 
@@ -157,10 +211,4 @@ extension DirectoryVolumes {
         try directory.keepSafetyBackup(of: record)
     }
 
-    package func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError) {
-        try onDisk { () throws(DiskError) in
-            try directory.disk.removeAll(directory.path + "/restore")
-            if let restore { try PipedSnapshot.remove(source: restore.source, in: directory) }
-        }
-    }
 }

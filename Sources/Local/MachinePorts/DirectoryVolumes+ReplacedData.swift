@@ -24,11 +24,7 @@ extension DirectoryVolumes {
         in record: ClusterRecord
     ) async throws(OperatorError) -> (member: String, revision: Int64)? {
         do throws(OperatorError) {
-            if let source = record.restores?.last(where: { $0.id == restore })?.source {
-                try onDisk { () throws(DiskError) in
-                    try PipedSnapshot.remove(source: source, in: directory)
-                }
-            }
+
             var saved: (member: String, revision: Int64)?
             if let pending = try directory.pendingSafetyBackup(of: restore) {
                 saved = try await save(pending, in: record)

@@ -101,12 +101,60 @@ extension DirectoryVolumes {
         }
     }
 
-    package func promote(_ point: StandbyPoint, in record: ClusterRecord)
-        async throws(OperatorError)
-    {
-        let member = record.members[0]
-        let path = standbyPath(of: member.name)
-        guard try self.point(at: path)?.backup == point.backup else {
+    package func copy(_ point: StandbyPoint, in record: ClusterRecord) async throws(OperatorError) {
+        let store = standbyPath(of: record.members[0].name) + "/store"
+        for member in record.withCopies.members.dropFirst() {
+            let files = directory.member(member.name)
+            if let disk = member.disk { try files.create(on: disk, of: record) }
+            try files.stamp(record)
+            let copy = files.path + "/standby.copy"
+            do throws(DiskError) {
+                let size = try directory.disk.size(of: store)
+                try directory.disk.checkRoom(
+                    for: size,
+                    to: "copy the standby's data to",
+                    files.path
+                )
+                try await directory.disk.copy(store, to: copy)
+            } catch {
+                throw OperatorError(state: error)
+            }
+            try install(copy + "/data.mdb", as: point, for: member.name)
+            try onDisk { () throws(DiskError) in try directory.disk.removeAll(copy) }
+        }
+    }
+
+    /// Makes a copy of another member's `data.mdb` this member's staged data.
+    package func install(
+        _ file: String,
+        as point: StandbyPoint,
+        for member: String
+    ) throws(OperatorError) {
+        let (disk, path) = (directory.disk, standbyPath(of: member))
+        let store = path + ".new/store"
+        try onDisk { () throws(DiskError) in
+            try disk.removeAll(path + ".new")
+            let copy = try disk.open(file, .write)
+            defer { copy.close() }
+            try copy.sync()
+            try disk.createDirectory(store)
+            try disk.rename(file, to: store + "/data.mdb")
+            try disk.syncDirectory(store)
+        }
+        try StateFile.save(point, at: path + ".new/point.json", on: disk)
+        try finishLoad(at: path)
+    }
+
+    package func promote(
+        _ point: StandbyPoint,
+        of name: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) {
+        let (cluster, path) = (record.withCopies.members, standbyPath(of: name))
+        guard let member = cluster.first(where: { $0.name == name }),
+            let found = try self.point(at: path), found.backup == point.backup,
+            cluster.count == 1 || found.revision == point.revision
+        else {
             throw OperatorError(.state, "the standby's data has been replaced or lost", at: path)
         }
         if member.launch?.isEmbedded == false { try checkSpace(forCopies: 1, of: path) }
@@ -116,7 +164,7 @@ extension DirectoryVolumes {
             revision: point.revision,
             bump: record.promotionBump(from: point)
         )
-        try await seed(member, from: staged, token: record.token, in: record)
+        try await seed([member], of: cluster, from: staged, token: record.token, in: record)
         try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }
     }
 }

@@ -50,6 +50,10 @@ package final class ProcessRuntime: Runtime, Placement {
         }
     }
 
+    package func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError) {
+        try ports.checkFree(slots, uid: uid)
+    }
+
     package func placeNewMember(
         of record: ClusterRecord,
         in network: ClusterSpec.Network

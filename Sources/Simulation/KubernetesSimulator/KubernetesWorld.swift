@@ -40,6 +40,8 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
 
     /// When each of the faults that last for a while ends.
     var faultEnds: [Fault: Int] = [:]
+    /// Set while `Fault.lostSeed` waits for a member to be built beside others.
+    var loseSeed: ((SimulatedVolume) -> Void)?
     /// The most Pods that `Fault.podQuota` allows.
     var podQuota = 0
     /// What the user has asked to restore, by the restore's ID.

@@ -78,13 +78,6 @@ extension OperatorChecker {
 
     /// An attempt to build the first member of a new cluster was cut off: nothing has run in it.
     private func isOfSeed(_ path: String) -> Bool {
-        if let reserved = world.record?.reservedSeedName {
-            return path.hasPrefix("\(world.membersFolder)/\(reserved)/")
-        }
-        guard let record = world.record, let source = record.recovery?.source,
-            let (seed, clusterID) = record.seed(of: source), record.member(seed.name) == nil,
-            !clusters.contains(where: { String($0, radix: 16) == clusterID })
-        else { return false }
-        return path.hasPrefix("\(world.membersFolder)/\(seed.name)/")
+        world.record?.seedNames.contains { path.hasPrefix("\(world.membersFolder)/\($0)/") } == true
     }
 }

@@ -153,6 +153,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             ordinals = (next, ordinals.forgotten + ordinals.next - next)
         }
         if plan.steps.contains(.rebuild(.beginRecovery)) { checkConsent() }
+        if plan.steps.contains(.rebuild(.keepOneSeed)) { world.stage.count(.oneSeedKept) }
         if plan.steps.contains(.rebuild(.usePreparedSeed)) { switchesToPreparedSeed() }
         let defragments = plan.steps.contains { if case .defragment = $0 { true } else { false } }
         if defragments { saidBefore = world.run?.said ?? [] }
@@ -453,7 +454,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     /// A prepared seed is judged by what the old members hold once they have stopped.
     private func switchesToPreparedSeed() {
         guard let record = world.record, let source = record.recovery?.source,
-            let id = record.seed(of: source).flatMap({ UInt64($0.clusterID, radix: 16) }),
+            let id = record.seeds(of: source).flatMap({ UInt64($0.clusterID, radix: 16) }),
             let puts = preparedSeeds[id]
         else { return }
         makes(id, with: puts)

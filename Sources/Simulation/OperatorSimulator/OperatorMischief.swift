@@ -51,6 +51,7 @@ final class OperatorMischief {
         world.cutOff = []
         world.lies = []
         world.strangePorts = []
+        world.doomedSeeds = 0
         world.lostQuestions = 0
         world.lostAnswers = 0
         world.delays = 1_000...20_000
@@ -188,6 +189,7 @@ final class OperatorMischief {
         case .order:
             isDown.toggle()
             world.order(isDown ? .down : .up)
+        case .lostSeed: world.doomedSeeds = generator.within(1...2)
         case .replacement:
             let ids: [EtcdMemberID] = (world.record?.members ?? []).compactMap { $0.id }
             return !ids.isEmpty && world.requestReplacement(of: generator.pick(ids))

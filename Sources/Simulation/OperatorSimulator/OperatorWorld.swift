@@ -46,6 +46,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var lies: Set<String> = []
     /// Ports in use by unrelated processes.
     var strangePorts: Set<Int> = []
+    /// How many of the next seeds `Fault.lostSeed` strikes.
+    var doomedSeeds = 0
     var lostQuestions = 0
     var lostAnswers = 0
     /// The range of response latencies, in microseconds.

@@ -21,6 +21,9 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
             _ in nil
         }
 
+    /// Lets a fault strike a seed that is built beside others.
+    package var builtOneOfSeveral: @Sendable (FirstMember) throws(OperatorError) -> Void = { _ in }
+
     /// - Parameter willRestore: Takes the new cluster's ID and the puts of its snapshot.
     package init(
         disk: any Disk,
@@ -83,7 +86,7 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
     private func read(_ path: String) throws(OperatorError) -> SimulatedSnapshot {
         do throws(DiskError) {
             let isStaged = try disk.status(path)?.isDirectory == true
-            return SimulatedSnapshot(reading: try disk.read(isStaged ? path + "/data" : path))
+            return SimulatedSnapshot(reading: try disk.read(isStaged ? path + "/data.mdb" : path))
         } catch {
             throw OperatorError(.process, "cannot read the snapshot: \(error)")
         }
@@ -114,7 +117,7 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
             if let segment { data = data.applying(try disk.read(segment)) }
             if snapshot != nil { try disk.createDirectory(directory) }
             if snapshot ?? segment != nil {
-                try disk.replace(directory + "/data", with: data.bytes)
+                try disk.replace(directory + "/data.mdb", with: data.bytes)
             }
         } catch {
             throw OperatorError(.process, "cannot stage the data: \(error)")
@@ -123,8 +126,10 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
     }
 
     package func restore(_ member: FirstMember) async throws(OperatorError) {
-        let identity = ExpectedIdentity(peerURLs: [member.peerURL], token: member.token)
-        guard let id = identity.memberIDs[0].number,
+        let cluster = member.cluster.sorted { $0.key < $1.key }
+        let identity = ExpectedIdentity(peerURLs: cluster.map(\.value), token: member.token)
+        let ids = identity.memberIDs.compactMap(\.number)
+        guard let id = zip(ids, cluster).first(where: { $1.key == member.name })?.0,
             let clusterID = UInt64(identity.clusterID, radix: 16)
         else { fatalError("the member or cluster ID is not hexadecimal") }
         let saved = try read(member.snapshot)
@@ -133,9 +138,10 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         if mistake == .bringsLess { puts = puts.dropLast() }
         let written = mistake == .losesLastWrite ? puts.dropLast() : puts[...]
         let bump = mistake == .reusesRevisions ? 0 : member.salvaged.bump
-        let commands: [Command] =
-            [.add(id, url: member.peerURL, isLearner: false), .name(id, member.name)] + written
-            + [.begin(revision: member.salvaged.revision + bump)]
+        let founders: [Command] = zip(ids, cluster).flatMap { id, peer in
+            [.add(id, url: peer.value, isLearner: false), .name(id, peer.key)]
+        }
+        let commands = founders + written + [.begin(revision: member.salvaged.revision + bump)]
         willRestore(clusterID, puts)
         do throws(WALError) {
             try Replica.create(
@@ -148,5 +154,6 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         } catch {
             throw OperatorError(.process, "restore failed: \(error)")
         }
+        if cluster.count > 1 { try builtOneOfSeveral(member) }
     }
 }

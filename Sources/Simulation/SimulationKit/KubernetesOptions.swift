@@ -89,7 +89,8 @@ extension Options {
         if requests.chance(0.35) { faults[.replacement] = requests.pick([20_000, 60_000]) }
         let late: [Fault] = [.lateNode, .lateVolume]
         for fault in late where requests.chance(0.25) { faults[fault] = 60_000 }
-        for fault in Fault.ofKubernetes where fault != .replacement && !late.contains(fault) {
+        if requests.chance(0.5) { faults[.lostSeed] = 20_000 }
+        for fault in Fault.ofKubernetes where !(late + [.replacement, .lostSeed]).contains(fault) {
             let isOn = generator.chance(0.35)
             let interval = generator.pick([20_000, 60_000, 120_000])
             if isOn { faults[fault] = interval }

@@ -9,6 +9,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     package var sharesStore = false
     package var hasAuthentication = false
     package var isEncrypted = false
+    package var stagesAllMembers = false
     /// The members' minor version of etcd 3.
     package var minor = 5
     package var bug: SiteBug?
@@ -69,6 +70,7 @@ extension Options {
             let interval = generator.pick([40_000, 120_000, 300_000])
             if isOn { faults[fault] = interval }
         }
+        sites.stagesAllMembers = generator.chance(0.5)
     }
 
     /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.

@@ -35,7 +35,8 @@ extension ScenarioTests {
                 }
                 let keys = try await server.readOnlyKeys()
                 let standby =
-                    "standby: {cluster: \(source.namespace.name)/quickstart, store: \(store)}"
+                    "standby: {cluster: \(source.namespace.name)/quickstart, store: \(store), "
+                    + "allMembers: true}"
                 try await site.create()
                 do {
                     try await source.step("load the standby") {

@@ -12,6 +12,8 @@ extension ClusterSpec {
         /// The source's encryption keys; both nil for those of `spec.backup`.
         package var keyFile: String?
         package var keySecretRef: Backup.SecretRef?
+        /// Keep the data for each of `spec.replicas` members, instead of one.
+        package var allMembers = false
         package var promote = false
 
         package init() {}

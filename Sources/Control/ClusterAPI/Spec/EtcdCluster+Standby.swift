@@ -74,6 +74,12 @@ extension EtcdCluster {
                 "Key that holds the encryption keys, in the format of keyFile."
             ),
             .boolean(
+                "spec.standby.allMembers",
+                \.spec.standby[or: .init()].allMembers,
+                "If true, each of spec.replicas members keeps the data, so that a promotion starts "
+                    + "them all. Otherwise it starts one, and the others join."
+            ).absentByDefault,
+            .boolean(
                 "spec.standby.promote",
                 \.spec.standby[or: .init()].promote,
                 "If true, the standby stops following and serves the data that it has. This cannot "

@@ -48,7 +48,10 @@ extension Executor {
             record.inheritance = planned.inheritance
         }
         record.predecessors = predecessors
-        if cluster.spec.standby != nil { record.activity = .rebuilding(.standby) }
+        if cluster.spec.standby != nil {
+            record.activity = .rebuilding(.standby(planned?.reservedSeed))
+            if let planned, planned.isStandby { record.nextOrdinal = planned.nextOrdinal }
+        }
         complete(&record)
         do throws(OperatorError) {
             try await storage.initialize(uid: uid)
@@ -71,10 +74,11 @@ extension StepRun {
     {
         var started = try await configured()
         prepare(&started)
-        started.activity = restore.map { .rebuilding(.cloning($0)) } ?? .bootstrapping
+        started.activity = restore.map { .rebuilding(.cloning($0, nil)) } ?? .bootstrapping
         if restore == nil {
             started.beginEmptyTimeline(at: clocks.wallNow())
         } else {
+            started.reserveSeed(at: clocks.wallNow())
             started.buildWithoutSurvivor(nonce: executor.newUID())
         }
         for member in started.members { try await memberData.stamp(member.name, in: started) }

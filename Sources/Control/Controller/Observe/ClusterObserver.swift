@@ -89,7 +89,7 @@ final class ClusterObserver {
         seen.backups = await backups?.observe(seen.spec.backup)
         seen.backupsAbsence = await backups?.absence()
         seen.prepared = await backups?.preparedRestore()
-        seen.seedAbsence = await volumes.seedAbsence(of: record)
+        seen.noteSeeds(absent: await volumes.seedAbsences(of: record), in: record)
 
         if let adoption = record.adoption, adoption.stage != .complete {
             seen.adoption = await adoptionSource?.observe(adoption)

@@ -71,6 +71,6 @@ extension ClusterRecord {
     /// Whether the volume is a member's, or one that a recovery creates or retires.
     private func accountsFor(_ name: String) -> Bool {
         if member(name) != nil || recovery?.retiring.contains(name) == true { return true }
-        return reservedSeedName == name || recovery?.source.flatMap(seed)?.member.name == name
+        return seedNames.contains(name)
     }
 }

@@ -16,6 +16,9 @@ package protocol Placement: Sendable {
         of record: ClusterRecord
     ) async throws(OperatorError) -> [ClusterRecord.Slot]
 
+    /// Throws if another cluster or process has one of these addresses.
+    func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError)
+
     /// Chooses an address for one more member.
     func placeNewMember(
         of record: ClusterRecord,

@@ -1,6 +1,6 @@
 package import Planning
 
-/// Keeps a standby's data on the volume of its only member, beside the data directory.
+/// Keeps a standby's data on the volumes of its members, beside the data directory.
 package protocol StandbyData: Sendable {
     /// Applies a fetched file, and returns what the data is then. With nil it checks the data, and
     /// deletes it if it is damaged. After a crash, the data is as before or after the update.
@@ -10,7 +10,14 @@ package protocol StandbyData: Sendable {
         in record: ClusterRecord
     ) async throws(OperatorError) -> StandbyPoint?
 
-    /// Turns the data into the data directory of the record's only member, as `SeedBuilder.seed`
-    /// does with a snapshot. Throws unless it is at `point`.
-    func promote(_ point: StandbyPoint, in record: ClusterRecord) async throws(OperatorError)
+    /// Copies the first member's data, which is at `point`, to the reserved seeds.
+    func copy(_ point: StandbyPoint, in record: ClusterRecord) async throws(OperatorError)
+
+    /// Turns a member's data into its data directory in the cluster `record.withCopies`, as
+    /// `SeedBuilder.seed` does with a snapshot. Throws unless it is at `point`.
+    func promote(
+        _ point: StandbyPoint,
+        of member: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError)
 }

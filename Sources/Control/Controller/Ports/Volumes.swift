@@ -19,8 +19,8 @@ package protocol VolumeReader: Sendable {
     /// Trash that has been kept long enough, oldest first. It may still be needed.
     func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash]
 
-    /// Why the seed that is reserved or being built has no place; nil if nothing stands in the way.
-    func seedAbsence(of record: ClusterRecord) async -> Absence?
+    /// Why seeds that are reserved or being built have no place, by name.
+    func seedAbsences(of record: ClusterRecord) async -> [String: Absence]
 
     /// What exists of a cluster that has no record.
     func leftovers() async -> Leftovers
@@ -172,16 +172,17 @@ package protocol Salvager: Sendable {
     func clearRecoveryWork() async throws(OperatorError) -> Bool
 }
 
-/// Builds the data of a new cluster's first member.
+/// Builds the data of a new cluster's first members.
 package protocol SeedBuilder: Sendable {
-    /// Creates the data of a new cluster's only member. Throws as `salvage` does.
+    /// Creates the data of all members of a new cluster, side by side and from the same snapshot.
+    /// Throws as `salvage` does, once every attempt has ended.
     ///
     /// Authentication in the data follows `record.restoredAuth(of:)`. Managed users get the
     /// passwords that `Passwords.save` has just stored.
     ///
     /// - Parameter record: The old cluster's. No copy may name the new one before it has data.
     func seed(
-        _ member: ClusterRecord.Member,
+        _ members: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
         token: String,
         in record: ClusterRecord
@@ -193,8 +194,6 @@ package protocol SeedBuilder: Sendable {
     /// Like `clearSeed`, and gives up the place of a reserved seed for good.
     func releaseSeed(_ member: String) async throws(OperatorError) -> Bool
 
-    /// Deletes the operator's copies of the snapshot that a finished recovery may have fetched.
-    func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError)
 }
 
 extension ClusterStorage {

@@ -7,12 +7,26 @@ import Synchronization
 final class RebuildMemory: Sendable {
     /// With the passwords that the data got, which is why it is not stored.
     let seed = Mutex<(build: SeedBuild, accounts: [Account])?>(nil)
+    /// The seeds that could not be built together, and why.
+    let failedSeeds = Mutex<(names: [String], failure: String)?>(nil)
+    let otherSeedsAwaitedSince = Mutex<Duration?>(nil)
     let staged = Mutex<StagedData?>(nil)
     let promotionAsked = Mutex<Timestamp?>(nil)
     /// See `DeclaredUsers.unchangedSince`. An entry is removed before its user is changed.
     let unchangedUsers = Mutex<[String: AuthPosition]>([:])
 
     func forgetSeed() { seed.withLock { $0 = nil } }
+
+    /// - Parameter failure: Why a standby's copies are no longer in step, and since when.
+    func forgetCopies(after failure: (error: OperatorError, at: Timestamp)? = nil) {
+        // The first member's data is unchanged, so what was fetched for it stays valid.
+        staged.withLock { data in
+            data?.copies = []
+            guard let failure else { return }
+            data?.copyFailure = failure.error.description
+            data?.copyFailedAt = failure.at
+        }
+    }
 
     func updateStaged(at now: Timestamp, _ change: (inout StagedData) -> Void) {
         var data = staged.withLock { $0 } ?? StagedData(at: now)
@@ -24,6 +38,7 @@ final class RebuildMemory: Sendable {
     func recordStandbyFailure(_ error: OperatorError, at now: Timestamp) {
         updateStaged(at: now) { data in
             data.checked = nil
+            data.copies = []
             data.failure = error.description
             data.failures += 1
         }
@@ -48,11 +63,11 @@ extension Executor {
             time = isAsked ? min(time ?? now, now) : nil
             return time
         }
+        guard case .read(let record) = seen.record else { return }
+        observeOtherSeeds(of: record, &seen)
         guard let (build, accounts) = memory.seed.withLock({ $0 }) else { return }
         seen.seedBuild = build
-        guard case .read(let record) = seen.record, record.recovery?.phase == .building else {
-            return
-        }
+        guard record.recovery?.phase == .building else { return }
         seen.reportedRevision = await highestReportedRevision(of: record)
         if !accounts.isEmpty {
             // If they cannot be read, the new build reports why.
@@ -60,6 +75,21 @@ extension Executor {
             guard current?.areSaved == true, current?.known.allSatisfy(accounts.contains) == true
             else { return }
         }
-        seen.seedBuild?.isUsable = await volumes.state(of: build.seed, in: record) == .intact
+        for name in record.seedNames {
+            guard await volumes.state(of: name, in: record) == .intact else { return }
+        }
+        seen.seedBuild?.isUsable = true
+    }
+
+    private func observeOtherSeeds(of record: ClusterRecord, _ seen: inout Observation) {
+        if let failed = memory.failedSeeds.withLock({ $0 }), failed.names == record.seedNames {
+            let message = "cannot build \(failed.names.count) members at once: \(failed.failure)"
+            seen.otherSeedsAbsence = Absence(message, isTransient: false)
+        }
+        let (isAwaited, now) = (seen.otherSeedsAbsence != nil, seen.now.monotonic)
+        seen.otherSeedsAwaitedSince = memory.otherSeedsAwaitedSince.withLock { since in
+            since = isAwaited ? since ?? now : nil
+            return since
+        }
     }
 }

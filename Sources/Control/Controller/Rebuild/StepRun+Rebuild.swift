@@ -3,11 +3,14 @@ import Planning
 extension StepRun {
     func run(_ step: RebuildStep) async throws(OperatorError) -> Outcome {
         switch step {
-        case .reserveSeed: try await changeMembers { $0.reserveSeed(at: clocks.wallNow()) }
+        case .reserveSeed, .reserveStandbyCopies:
+            try await changeMembers { $0.reserveSeed(at: clocks.wallNow()) }
         case .prepareSeed(let prepared, let model):
             return try await prepareSeed(from: prepared, like: model)
         case .stageStandby(let fetched): return try await stageStandby(fetched)
+        case .copyStandby: return try await copyStandby()
         case .promoteStandby(let caveat): return try await promoteStandby(caveat: caveat)
+        case .keepOneSeed: return try await keepOneSeed()
         case .releaseSeed: return try await releaseSeed()
         case .beginRestore(let prepared): try await beginRestore(prepared)
         case .beginRecovery: try await beginRecovery()

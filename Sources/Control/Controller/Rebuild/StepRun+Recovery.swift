@@ -45,7 +45,7 @@ extension StepRun {
 
     func cancelRecovery() async throws(OperatorError) -> Outcome {
         let busy = Outcome.notYet("a recovery process has not exited yet")
-        guard try await clearUnreservedSeed() else { return busy }
+
         // If this step is interrupted, the recovery may go on, and must not count on its survivor.
         if record.recovery?.salvaged != nil || record.recovery?.deferred != nil {
             try await changeMembers { $0.abandonSurvivor() }
@@ -53,8 +53,8 @@ extension StepRun {
         guard try await salvager.clearRecoveryWork() else { return busy }
         let restore = record.recovery?.restore?.id
         try await changeMembers { record in
-            if seen.seedAbsence != nil { record.reservedSeed?.stoppedFor = restore }
             record.cancelRecovery()
+            if seen.seedAbsence != nil { record.reservedSeed?.stoppedFor = restore }
         }
         return .done
     }
@@ -164,12 +164,7 @@ extension StepRun {
     /// - Parameter damage: Marks the survivor's data as damaged, so that it is not chosen again.
     func abandonSurvivor(damage: String?) async throws(OperatorError) -> Outcome {
         guard let name = record.recovery?.source?.survivor else { return .unchanged }
-        // Without a source, a cancellation would not find a half-built seed.
-        if record.recovery?.deferred != nil {
-            guard try await clearUnreservedSeed() else {
-                return .notYet("a recovery process has not exited yet")
-            }
-        }
+
         if let damage { try await memberData.markDamaged(name, because: damage) }
         try await changeMembers { $0.abandonSurvivor() }
         let state = seen.member(name)?.directory ?? .gone
@@ -202,17 +197,14 @@ extension StepRun {
     }
 
     func retireOld() async throws(OperatorError) -> Outcome {
-        guard let recovery = record.recovery else { return .unchanged }
+        guard record.recovery != nil else { return .unchanged }
         try await volumeTrash.retireOldMembers(of: record)
         // The salvaged snapshot is among the recovery's work, which is deleted next.
         try await salvager.keepSafetyBackup(of: record)
         guard try await salvager.clearRecoveryWork() else {
             return .notYet("a recovery process has not exited yet")
         }
-        // Clients wait only for a switch then, and the snapshot is deleted once they are served.
-        if recovery.deferred == nil {
-            try await seedBuilder.clearFetchedSnapshot(of: recovery.restore)
-        }
+
         try await changeMembers { $0.finishRecovery() }
         await placement.reserve(record)
         return .done

@@ -2,23 +2,23 @@ import ClusterAPI
 import Planning
 import Synchronization
 
-/// The steps that build the first member of a new cluster.
+/// The steps that build the first members of a new cluster.
 extension StepRun {
     /// The revisions that the old cluster may use between the build and the switch.
     private static let revisionHeadroom: Int64 = 100_000_000
 
-    /// Runs beside reconciles, and changes nothing but the reserved seed's data.
+    /// Runs beside reconciles, and changes nothing but the reserved seeds' data.
     func prepareSeed(from restore: PreparedRestore, like model: String) async throws(OperatorError)
         -> Outcome
     {
-        guard let name = record.reservedSeedName else { return .unchanged }
+        guard let name = record.seedNames.first else { return .unchanged }
         let last = memory.seed.withLock { $0?.build }
         do throws(OperatorError) {
             let token = record.successorToken(nonce: executor.newUID())
-            guard let seed = record.successor(like: model, token: token)?.members.first else {
+            guard let seeds = record.successor(like: model, token: token)?.members else {
                 throw OperatorError(.state, "\(model) has no configuration", at: storage.location)
             }
-            guard try await clearSeed(name) else {
+            guard try await clear(seeds) else {
                 let what = "a process from the previous attempt has not exited yet"
                 throw OperatorError(.process, what, at: memberData.location(of: name))
             }
@@ -28,14 +28,14 @@ extension StepRun {
             let outdated = seen.outdatedUsers(in: restore)
             if !outdated.isEmpty { snapshot.deletedUsers = outdated }
             let accounts = try await saveRootUsers()
-            try await seedBuilder.seed(seed, from: snapshot, token: token, in: record)
+            try await build(seeds, from: snapshot, token: token)
             let revision = snapshot.revision + snapshot.bump
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
-            let recipe = SeedRecipe(seed, token: token, in: record)
+            let recipe = SeedRecipe(seeds, token: token, in: record)
             build.contents = SeedBuild.Contents(recipe, like: model, revision: revision)
             build.deletedUsers = outdated
             memory.seed.withLock { [build] in $0 = (build, accounts) }
-            return .changed(from: restore.source, to: "\(name), at revision \(revision)")
+            return .changed(from: restore.source, to: "\(seeds.names), at revision \(revision)")
         } catch {
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
             build.failure = error.description
@@ -55,13 +55,43 @@ extension StepRun {
     }
 
     func releaseSeed() async throws(OperatorError) -> Outcome {
-        guard let name = record.reservedSeedName else { return .unchanged }
-        memory.forgetSeed()
-        guard try await seedBuilder.releaseSeed(name) else {
-            return .notYet("a process that was building \(name) has not exited yet")
-        }
+        guard record.reservedSeed != nil else { return .unchanged }
+        if let busy = try await release(record.seedNames) { return busy }
         try await changeMembers { $0.reservedSeed = nil }
         return .done
+    }
+
+    func keepOneSeed() async throws(OperatorError) -> Outcome {
+        let names = (record.isStandby ? [record.members[0].name] : []) + record.seedNames
+        guard names.count > 1 else { return .unchanged }
+        var leftovers = ""
+        for name in names.dropFirst() {
+            do throws(OperatorError) {
+                if let busy = try await release([name]) { return busy }
+            } catch {
+                // It holds only a copy, and the fault may be the very reason for this step.
+                leftovers += "; delete \(memberData.location(of: name)) by hand (\(error))"
+            }
+        }
+        try await changeMembers { record in
+            if record.isStandby {
+                record.reservedSeed = nil
+            } else {
+                record.reservedSeed?.count = nil
+            }
+        }
+        return .changed(from: names.joined(separator: ", "), to: names[0] + leftovers)
+    }
+
+    /// Nil once they are gone.
+    private func release(_ names: [String]) async throws(OperatorError) -> Outcome? {
+        memory.forgetSeed()
+        memory.forgetCopies()
+        for name in names {
+            if try await seedBuilder.releaseSeed(name) { continue }
+            return .notYet("a process that was building \(name) has not exited yet")
+        }
+        return nil
     }
 
     func makeRoom(of names: [String]) async throws(OperatorError) {
@@ -74,7 +104,7 @@ extension StepRun {
         let reported = await executor.highestReportedRevision(of: record)
         guard let source = record.recovery?.source,
             var snapshot = record.recovery?.seedSnapshot(reportedRevision: reported),
-            let seed = record.successor(from: source)?.members.first
+            let seeds = record.successor(from: source)?.members
         else {
             let what = "the recovery has no snapshot to start from"
             throw OperatorError(.state, what, at: storage.location)
@@ -82,10 +112,15 @@ extension StepRun {
         let outdated = record.recovery?.restore.map(seen.outdatedUsers) ?? []
         if !outdated.isEmpty { snapshot.deletedUsers = outdated }
         try await saveRootUsers()
-        guard try await clearSeed(seed.name) else {
+        guard try await clear(seeds) else {
             return .notYet("a process from the previous attempt has not exited yet")
         }
-        try await build(seed, from: snapshot, token: source.token)
+        do throws(OperatorError) {
+            try await build(seeds, from: snapshot, token: source.token)
+        } catch {
+            if seeds.count == 1 { try await countFailedBuild(error) }
+            throw error
+        }
         return try await switchToSeed(at: snapshot.revision + snapshot.bump)
     }
 
@@ -94,12 +129,12 @@ extension StepRun {
         return try await switchToSeed(at: built.revision)
     }
 
-    /// Records the new cluster, whose only member is the seed.
+    /// Records the new cluster, whose members are the seeds.
     private func switchToSeed(at revision: Int64) async throws(OperatorError) -> Outcome {
         guard let recovery = record.recovery, let source = recovery.source,
             var next = record.successor(from: source)
         else { return .unchanged }
-        let seed = next.members[0]
+
         // Only until the new cluster is recorded can the restore be canceled (safety rule 8).
         if recovery.room?.members.contains(source.survivor) != true {
             try await salvager.evacuate([source.survivor], in: record)
@@ -119,7 +154,7 @@ extension StepRun {
             "; log entries not known to be committed were kept (\(source.undecided)); "
             + "entries held only by the lost members are gone"
         let after =
-            "cluster \(next.clusterID) with member \(seed.name), starting at revision \(revision)"
+            "cluster \(next.clusterID) with \(next.members.names), starting at revision \(revision)"
         return .changed(
             from: "cluster \(before)",
             to: recovery.restore == nil ? after + caveats : after
@@ -127,36 +162,54 @@ extension StepRun {
     }
 
     /// Counts the failures after which an automatic restore falls back to the survivor.
+    private func countFailedBuild(_ error: OperatorError) async throws(OperatorError) {
+        let isDamage = error.code == .damaged
+        guard record.recovery?.canFallBackToSurvivor == true, isDamage || error.code == .process,
+            !Task.isCancelled
+        else { return }
+        let failure = Recovery.Failure(message: error.what, isDamage: isDamage)
+        try await changeMembers { $0.countFailedBuild(failure) }
+    }
+
     private func build(
-        _ seed: ClusterRecord.Member,
+        _ seeds: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
         token: String
     ) async throws(OperatorError) {
-        do throws(OperatorError) {
-            try await seedBuilder.seed(seed, from: snapshot, token: token, in: record)
-        } catch {
-            let isDamage = error.code == .damaged
-            if record.recovery?.canFallBackToSurvivor == true, isDamage || error.code == .process,
-                !Task.isCancelled
-            {
-                let failure = Recovery.Failure(message: error.what, isDamage: isDamage)
-                try await changeMembers { $0.countFailedBuild(failure) }
-            }
-            throw error
+        try await notingFailure(of: seeds) { () async throws(OperatorError) in
+            // Members that cannot listen could leave the new cluster without a quorum.
+            let inUse = record.recovery == nil ? record.slots : []
+            let slots = seeds.dropFirst().map(\.slot).filter { !inUse.contains($0) }
+            try await placement.checkFree(slots, uid: record.uid)
+            try await seedBuilder.seed(seeds, from: snapshot, token: token, in: record)
         }
     }
 
-    /// Deletes the data of a seed whose name the next member would get. False while a process uses
-    /// it. A reserved seed may be out of reach, which must not keep the old members from returning.
-    func clearUnreservedSeed() async throws(OperatorError) -> Bool {
-        guard record.reservedSeed == nil, let source = record.recovery?.source,
-            let seed = record.seed(of: source)?.member, record.member(seed.name) == nil
-        else { return true }
-        return try await clearSeed(seed.name)
+    /// Deletes what an earlier attempt left. False while a process uses it.
+    private func clear(_ seeds: [ClusterRecord.Member]) async throws(OperatorError) -> Bool {
+        memory.forgetSeed()
+        return try await notingFailure(of: seeds) { () async throws(OperatorError) in
+            var isClear = true
+            for seed in seeds where try await !seedBuilder.clearSeed(seed.name) { isClear = false }
+            return isClear
+        }
     }
 
-    private func clearSeed(_ name: String) async throws(OperatorError) -> Bool {
-        memory.forgetSeed()
-        return try await seedBuilder.clearSeed(name)
+    /// Lets the planner know if several seeds fail, since one alone may not.
+    private func notingFailure<Result>(
+        of seeds: [ClusterRecord.Member],
+        _ work: () async throws(OperatorError) -> Result
+    ) async throws(OperatorError) -> Result {
+        do {
+            return try await work()
+        } catch {
+            let failed = (seeds.map(\.name), error.description)
+            if seeds.count > 1 { memory.failedSeeds.withLock { $0 = failed } }
+            throw error
+        }
     }
+}
+
+extension [ClusterRecord.Member] {
+    fileprivate var names: String { map(\.name).joined(separator: ", ") }
 }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Synchronization
 
 /// The steps of a standby.
 extension StepRun {
@@ -16,6 +17,7 @@ extension StepRun {
             memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error
         }
+        await stageCopies(fetched, to: point)
         let now = clocks.wallNow()
         memory.updateStaged(at: now) { data in
             if data.point?.timeline != point?.timeline { data.synced = nil }
@@ -30,6 +32,83 @@ extension StepRun {
 
         guard let fetched, update?.isSnapshot == true else { return .unchanged }
         return .changed(from: fetched.source, to: "\(member), at revision \(fetched.revision)")
+    }
+
+    /// Gives the copies what the first member has just had. Their failure is not the standby's.
+    private func stageCopies(_ fetched: PreparedRestore?, to point: StandbyPoint?) async {
+        let copies = memory.staged.withLock { $0?.copies } ?? []
+        guard let point, fetched?.standby?.isSnapshot != true, seen.seedAbsence == nil,
+            seen.otherSeedsAbsence == nil
+        else { return memory.forgetCopies() }
+        do throws(OperatorError) {
+            try await stage(fetched, for: copies, expecting: point)
+        } catch {
+            memory.forgetCopies(after: (error, clocks.wallNow()))
+        }
+    }
+
+    private func stage(
+        _ fetched: PreparedRestore?,
+        for copies: [String],
+        expecting point: StandbyPoint
+    ) async throws(OperatorError) {
+        let (data, record) = (executor.standbyData, record)
+        _ = try await copies.concurrentMap { name throws(OperatorError) in
+            if try await data.stage(fetched, for: name, in: record) == point { return }
+            throw OperatorError(.state, "the data of \(name) is lost or differs from the standby's")
+        }
+    }
+
+    /// Runs beside reconciles, and changes nothing but the copies.
+    func copyStandby() async throws(OperatorError) -> Outcome {
+        guard let point = seen.staged?.point else { return .unchanged }
+        let names = record.seedNames
+        memory.forgetCopies()
+        do throws(OperatorError) {
+            try await checkAddressesOfCopies()
+            // An interrupted promotion may have left a data directory.
+            for name in names where try await !seedBuilder.clearSeed(name) {
+                throw OperatorError(.process, "a process still uses the data of \(name)")
+            }
+            try await executor.standbyData.copy(point, in: record)
+            try await stage(nil, for: names, expecting: point)
+        } catch {
+            memory.forgetCopies(after: (error, clocks.wallNow()))
+            throw error
+        }
+        memory.staged.withLock { data in
+            data?.copies = names
+            data?.copyFailure = nil
+            data?.copyFailedAt = nil
+        }
+        let after = "\(names.joined(separator: ", ")), at revision \(point.revision)"
+        return .changed(from: record.members[0].name, to: after)
+    }
+
+    private func checkAddressesOfCopies() async throws(OperatorError) {
+        try await placement.checkFree(Array(record.withCopies.slots.dropFirst()), uid: record.uid)
+    }
+
+    /// The first member comes last, so that its data directory proves that all have theirs.
+    private func promoteData(at point: StandbyPoint) async throws(OperatorError) {
+        let (data, record) = (executor.standbyData, record)
+        // They are used up, whatever happens.
+        memory.forgetCopies()
+        do throws(OperatorError) {
+            try await checkAddressesOfCopies()
+            _ = try await record.seedNames.concurrentMap { name throws(OperatorError) in
+                try await data.promote(point, of: name, in: record)
+            }
+        } catch {
+            memory.forgetCopies(after: (error, clocks.wallNow()))
+            throw error
+        }
+        do throws(OperatorError) {
+            try await data.promote(point, of: record.members[0].name, in: record)
+        } catch {
+            memory.recordStandbyFailure(error, at: clocks.wallNow())
+            throw error
+        }
     }
 
     func promoteStandby(caveat: String?) async throws(OperatorError) -> Outcome {
@@ -50,11 +129,11 @@ extension StepRun {
             record = next
             do throws(OperatorError) {
                 try await saveRootUsers()
-                try await executor.standbyData.promote(point, in: record)
             } catch {
                 memory.recordStandbyFailure(error, at: clocks.wallNow())
                 throw error
             }
+            try await promoteData(at: point)
         }
         try await changeMembers { promoted in
             promoted = next

@@ -75,6 +75,10 @@ package struct Observation: Hashable, Sendable {
     /// Why the first member of a restored cluster has no place to run yet; nil if it has one, or
     /// needs none.
     package var seedAbsence: Absence?
+    /// Why one of the other seeds cannot be built; nil if all can, or the first cannot either.
+    package var otherSeedsAbsence: Absence?
+    /// Since when they alone have been awaited, on the monotonic clock.
+    package var otherSeedsAwaitedSince: Duration?
     @Shared package var seedBuild: SeedBuild?
     /// The highest revision in the last status; 0 if that is lost. Observed only during a switch.
     package var reportedRevision: Int64 = 0

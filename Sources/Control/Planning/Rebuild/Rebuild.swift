@@ -1,28 +1,31 @@
-/// Gives a cluster a new first member, the *seed*, with data from a backup, a surviving member or
-/// a followed delta log. The other members then join it as they would in a scale-up.
+/// Gives a cluster new first members, the *seeds*, with data from a backup, a surviving member or
+/// a followed delta log. If only one seed can be built, the others join it as in a scale-up.
 ///
-/// - `Restore/` decides which restore is due, and prepares its seed while the old members serve.
-/// - `Switch/` stops the old members, puts the seed in their place and retires them. A recovery
+/// - `Restore/` decides which restore is due, and prepares its seeds while the old members serve.
+/// - `Switch/` stops the old members, puts the seeds in their place and retires them. A recovery
 ///   from a lost quorum is a switch without preparation.
 /// - `Standby/` keeps a seed's data current until its promotion, with no old members to stop.
 package enum Rebuild: Hashable, Sendable {
-    case standby
+    /// The reserved seeds keep copies of the data of its only member.
+    case standby(ReservedSeed?)
     /// A new cluster gets its first data from a backup. There is nothing to go back to.
-    case cloning(Recovery)
-    /// The old members serve while the seed is built.
+    case cloning(Recovery, ReservedSeed?)
+    /// The old members serve while the seeds are built, or released.
     case preparing(ReservedSeed)
-    /// Clients wait. The seed is nil unless one was reserved beforehand.
+    /// Clients wait. Nothing is reserved once the seeds are members.
     case switching(Recovery, ReservedSeed?)
 }
 
 extension ClusterRecord {
-    package var isStandby: Bool { storedActivity == .rebuilding(.standby) }
+    package var isStandby: Bool {
+        if case .rebuilding(.standby) = storedActivity { true } else { false }
+    }
 
     /// Set from the decision to stop the old members until they are retired.
     package var recovery: Recovery? {
         get {
             switch storedActivity {
-            case .rebuilding(.cloning(let recovery)), .rebuilding(.switching(let recovery, _)):
+            case .rebuilding(.cloning(let recovery, _)), .rebuilding(.switching(let recovery, _)):
                 recovery
             default: nil
             }
@@ -30,12 +33,13 @@ extension ClusterRecord {
         set { enter(phase, recovery: newValue, seed: reservedSeed) }
     }
 
-    /// Set from the preparation of a requested restore until its seed has replaced the old members.
+    /// Set from the start of a rebuild until its seeds have replaced the old members.
     package var reservedSeed: ReservedSeed? {
         get {
             switch storedActivity {
             case .rebuilding(.preparing(let seed)): seed
-            case .rebuilding(.switching(_, let seed)): seed
+            case .rebuilding(.standby(let seed)): seed
+            case .rebuilding(.cloning(_, let seed)), .rebuilding(.switching(_, let seed)): seed
             default: nil
             }
         }

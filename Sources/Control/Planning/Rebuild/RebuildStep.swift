@@ -1,11 +1,13 @@
 package enum RebuildStep: Hashable, Sendable {
     // Before the switch.
 
-    /// Set a name aside for the restored cluster's first member.
+    /// Set names aside for the restored cluster's first members.
     case reserveSeed
-    /// Build that member's data while the cluster serves, with the configuration of another.
+    /// Give up all seeds but the first, or a standby's copies. The other members will join.
+    case keepOneSeed
+    /// Build the seeds' data while the cluster serves, with the configuration of another.
     case prepareSeed(PreparedRestore, like: String)
-    /// Delete that data, which no restore needs any more.
+    /// Delete that data, which no rebuild needs any more.
     case releaseSeed
 
     // The switch.
@@ -26,9 +28,9 @@ package enum RebuildStep: Hashable, Sendable {
     case dropRestore
     /// Give up the Pods of stopped members, so that the seed's fits.
     case makeRoom(members: [String])
-    /// Create the first member of the new cluster, and record that cluster.
+    /// Create the first members of the new cluster, and record that cluster.
     case buildSeed
-    /// Record the new cluster with the first member that was built beforehand.
+    /// Record the new cluster with the seeds that were built beforehand.
     case usePreparedSeed
     /// Mark the old members' directories as retired, and move them to the trash.
     case retireOld
@@ -45,17 +47,25 @@ package enum RebuildStep: Hashable, Sendable {
 
     /// Apply what was fetched to a standby's data; with nil, check that data.
     case stageStandby(PreparedRestore?)
-    /// Make that data the first member's. The caveat says what it may lack.
+    /// Set names aside for the other members, which keep copies of that data.
+    case reserveStandbyCopies
+    case copyStandby
+    /// Make that data the members'. The caveat says what it may lack.
     case promoteStandby(caveat: String?)
 
     var label: Step.Label {
         switch self {
         case .reserveSeed:
-            ("ReserveSeedMember", nil, "reserve a name for the restored cluster's first member")
+            ("ReserveSeedMember", nil, "reserve names for the restored cluster's members")
+        case .keepOneSeed:
+            (
+                "KeepOneSeedMember", nil,
+                "build one member of the new cluster, and add the others later"
+            )
         case .prepareSeed(let prepared, _):
-            ("PrepareSeedMember", nil, "build the first member's data from \(prepared.source)")
+            ("PrepareSeedMember", nil, "build the new members' data from \(prepared.source)")
         case .releaseSeed:
-            ("ReleaseSeedMember", nil, "delete the member that was prepared for a restore")
+            ("ReleaseSeedMember", nil, "delete the members that were prepared but not used")
         case .beginRestore(let prepared):
             ("BeginRestore", .restoreBegun, "restore the cluster from \(prepared.source)")
         case .beginRecovery:
@@ -83,11 +93,11 @@ package enum RebuildStep: Hashable, Sendable {
         case .makeRoom(let members):
             ("MakeRoom", nil, "give up the Pods of \(members.joined(separator: ", "))")
         case .buildSeed:
-            ("CreateSeedMember", .seedBuilt, "create the first member of the new cluster")
+            ("CreateSeedMember", .seedBuilt, "create the first members of the new cluster")
         case .usePreparedSeed:
             (
                 "CreateSeedMember", .seedBuilt,
-                "switch to the member that was prepared for the restore"
+                "switch to the members that were prepared for the restore"
             )
         case .retireOld: ("RetireOldMembers", .recovered, "retire the old members' directories")
         case .saveReplacedData(let id):
@@ -102,6 +112,9 @@ package enum RebuildStep: Hashable, Sendable {
                 "UpdateStandby", isJournaled ? .standbyLoaded : nil,
                 "update the standby with \(fetched.source)"
             )
+        case .reserveStandbyCopies:
+            ("ReserveSeedMember", nil, "reserve names for the standby's other members")
+        case .copyStandby: ("CopyStandby", nil, "copy the standby's data to its other members")
         case .promoteStandby: ("PromoteStandby", .standbyPromoted, "promote the standby")
         }
     }
@@ -123,7 +136,7 @@ package enum RebuildStep: Hashable, Sendable {
     /// It changes no record, and reconciles continue while it runs.
     package var runsInBackground: Bool {
         switch self {
-        case .prepareSeed, .saveReplacedData, .stageStandby: true
+        case .prepareSeed, .saveReplacedData, .stageStandby, .copyStandby: true
         default: false
         }
     }

@@ -30,10 +30,10 @@ extension Activity {
     ) {
         switch (phase, isStandby, recovery, seed) {
         // Older releases wrote `started` into the members' copies of a standby's record.
-        case (.planned, true, nil, nil), (.started, true, nil, nil): self = .rebuilding(.standby)
+        case (.planned, true, nil, _), (.started, true, nil, _): self = .rebuilding(.standby(seed))
         case (.planned, false, nil, nil): self = .planned
         case (.started, false, nil, nil): self = .bootstrapping
-        case (.started, false, let recovery?, nil): self = .rebuilding(.cloning(recovery))
+        case (.started, false, let recovery?, _): self = .rebuilding(.cloning(recovery, seed))
         // A record that was rebuilt from such a copy kept the flag after its promotion.
         case (.bootstrapped, _, nil, nil): self = .serving
         case (.bootstrapped, _, nil, let seed?): self = .rebuilding(.preparing(seed))

@@ -81,7 +81,7 @@ extension PodRuntime {
         }
         try await checkSpaceToSalvage(member)
         let snapshot = try await salvage(member, etcd: nil)
-        let digest = try await copySnapshot(snapshot.snapshot, from: .member(member), to: .work)
+        let digest = try await copySnapshot(snapshot.snapshot, from: .member(member), to: [.work])
         var retiring = old.retirement(in: record)
         retiring.recovery?.salvaged = snapshot
         retiring.recovery?.source?.survivor = member

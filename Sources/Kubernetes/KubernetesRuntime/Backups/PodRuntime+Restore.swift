@@ -3,12 +3,12 @@ import ClusterAPI
 package import Controller
 package import Planning
 
-/// A restore: the fetched snapshot goes from the work Pod to the seed, and the survivor's snapshot
+/// A restore: the fetched snapshot goes from the work Pod to the seeds, and the survivor's snapshot
 /// goes to the work Pod as the safety backup.
 extension PodRuntime {
     func copyFetchedSnapshot(
         of restore: PreparedRestore,
-        to seed: String,
+        to seeds: [SnapshotHolder],
         in record: ClusterRecord
     ) async throws(OperatorError) -> String {
         let path: String
@@ -22,7 +22,7 @@ extension PodRuntime {
             // With this code, an automatic restore eventually falls back to the survivor.
             throw OperatorError(.process, "cannot read \(restore.source): \(error)")
         }
-        return try await copySnapshot(path, from: .work, to: .member(seed))
+        return try await copySnapshot(path, from: .work, to: seeds)
     }
 
     private func fetchedPath(of restore: PreparedRestore) -> String? {
@@ -68,20 +68,11 @@ extension PodRuntime {
             let message = "restore \(restore.id) has no safety backup: \(survivor) lost its data"
             return await records.publisher.warn(.salvageSkipped, message)
         }
-        let digest = try await copySnapshot(salvaged.snapshot, from: .member(survivor), to: .work)
+        let digest = try await copySnapshot(salvaged.snapshot, from: .member(survivor), to: [.work])
         try await work.send(.keepSafetyBackup(record: next, sha256: digest))
     }
 
     /// `evacuate` has done this, or the record has a `ReplacedCluster`.
     package func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError) {}
 
-    package func clearFetchedSnapshot(of restore: PreparedRestore?) async throws(OperatorError) {
-        guard restore != nil else { return }
-        do throws(OperatorError) {
-            try await work.send(.clearFetchedSnapshot)
-        } catch {
-            // Clients are waiting, and the planner drops an unused snapshot later.
-            context.warn("cannot delete the fetched snapshot", error)
-        }
-    }
 }

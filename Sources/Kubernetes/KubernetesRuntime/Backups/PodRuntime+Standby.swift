@@ -3,7 +3,7 @@ package import Controller
 package import Planning
 import Synchronization
 
-/// A standby: each fetched file goes from the work Pod to the only member's Pod.
+/// A standby: each fetched file goes from the work Pod to a member's Pod.
 extension PodRuntime {
     package func stage(
         _ fetched: PreparedRestore?,
@@ -12,17 +12,35 @@ extension PodRuntime {
     ) async throws(OperatorError) -> StandbyPoint? {
         var digest: String?
         if let fetched {
-            digest = try await copySnapshot(fetched.snapshot, from: .work, to: .member(member))
+            digest = try await copySnapshot(fetched.snapshot, from: .work, to: [.member(member)])
         }
         let order = Order.stageStandby(fetched: fetched, sha256: digest, record: record)
         return try await send(order, to: member).standby
     }
 
-    package func promote(_ point: StandbyPoint, in record: ClusterRecord)
-        async throws(OperatorError)
-    {
+    package func copy(_ point: StandbyPoint, in record: ClusterRecord) async throws(OperatorError) {
+        let (first, names) = (record.members[0].name, record.seedNames)
+        let targets = names.map(SnapshotHolder.member)
+        let digest = try await copySnapshot(Order.stagedFile, from: .member(first), to: targets)
+        _ = try await names.concurrentMap { [self] name throws(OperatorError) in
+            try await send(.installStandby(point: point, sha256: digest, record: record), to: name)
+        }
+    }
+
+    package func promote(
+        _ point: StandbyPoint,
+        of member: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) {
+        // An older agent would build a cluster of one.
+        for each in record.reservedSeed == nil ? [] : record.withCopies.members
+        where agents[each.name].evidence.report?.buildsSeedsTogether != true {
+            throw OperatorError(.refused, "the agent of \(each.name) is unreachable or too old")
+        }
         let rootUsers = identity.withLock { $0.rootUsers }
-        let order = Order.promoteStandby(point: point, record: record, rootUsers: rootUsers)
-        try await send(order, to: record.members[0].name)
+        try await send(
+            .promoteStandby(point: point, record: record, rootUsers: rootUsers),
+            to: member
+        )
     }
 }

@@ -5,7 +5,7 @@ import Credentials
 import PKI
 import Planning
 
-/// Copies a snapshot from one Pod's volume to another's.
+/// Copies a snapshot from one Pod's volume to others'.
 extension PodRuntime {
     /// Where a snapshot is read or written.
     enum SnapshotHolder {
@@ -13,25 +13,25 @@ extension PodRuntime {
         case work
     }
 
-    /// Returns the snapshot's SHA-256.
+    /// Returns the snapshot's SHA-256. The order that uses a copy checks it.
     func copySnapshot(
         _ path: String,
         from source: SnapshotHolder,
-        to target: SnapshotHolder
+        to targets: [SnapshotHolder]
     ) async throws(OperatorError) -> String {
         do throws(OperatorError) {
-            return try await transfer(path, from: source, to: target)
+            return try await transfer(path, from: source, to: targets)
         } catch {
             // An agent may be too old for it, or a NetworkPolicy may keep the Pods apart.
             context.warn("relaying a snapshot through the operator, which is slower", error)
-            return try await relay(path, from: source, to: target)
+            return try await relay(path, from: source, to: targets)
         }
     }
 
     private func transfer(
         _ path: String,
         from source: SnapshotHolder,
-        to target: SnapshotHolder
+        to targets: [SnapshotHolder]
     ) async throws(OperatorError) -> String {
         let authority: CertificateAuthority
         let receiver: IssuedCertificate
@@ -52,7 +52,10 @@ extension PodRuntime {
         )
         let result: Result<OrderResult, OperatorError>
         do throws(OperatorError) {
-            result = .success(try await send(.download(from: location), to: target))
+            let results = try await targets.concurrentMap { [self] target throws(OperatorError) in
+                try await send(.download(from: location), to: target)
+            }
+            result = .success(results[0])
         } catch {
             result = .failure(error)
         }
@@ -92,7 +95,7 @@ extension PodRuntime {
     private func relay(
         _ path: String,
         from source: SnapshotHolder,
-        to target: SnapshotHolder
+        to targets: [SnapshotHolder]
     ) async throws(OperatorError) -> String {
         var offset: Int64 = 0
         while true {
@@ -103,10 +106,12 @@ extension PodRuntime {
             case .work: result = try await work.send(.readSnapshot(path: path, offset: offset))
             }
             let chunk = try result.required(\.chunk)
-            switch target {
-            case .member(let name):
-                try await send(.writeSnapshot(chunk: chunk, offset: offset), to: name)
-            case .work: try await work.send(.writeSnapshot(chunk: chunk, offset: offset))
+            for target in targets {
+                switch target {
+                case .member(let name):
+                    try await send(.writeSnapshot(chunk: chunk, offset: offset), to: name)
+                case .work: try await work.send(.writeSnapshot(chunk: chunk, offset: offset))
+                }
             }
             if let digest = result.sha256 { return digest }
             guard chunk.count > 0 else {

@@ -41,7 +41,8 @@ struct WorkState: Sendable {
     func renewalAge(of record: ClusterRecord, at now: Duration) -> Duration? {
         let writers = record.accepted.spec.backup.continuous.isEnabled ? 1 : 0
         guard let deniedSince, isReachable, let report, report.running.count <= writers,
-            report.fetchProgress == nil, record.reservedSeed == nil, !mayHoldSafetyBackup
+            report.fetchProgress == nil, record.reservedSeed == nil || record.isStandby,
+            !mayHoldSafetyBackup
         else { return nil }
         return min(max((now - deniedSince) / 2, .seconds(60)), .seconds(900))
     }

@@ -22,6 +22,10 @@ extension PodRuntime {
         record.slots
     }
 
+    /// A host name belongs to one member.
+    package func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError) {
+    }
+
     package func placeNewMember(
         of record: ClusterRecord,
         in network: ClusterSpec.Network

@@ -5,15 +5,29 @@ import KubernetesAPI
 package import Planning
 import Synchronization
 
-/// A recovery: the survivor's agent makes a snapshot, and the seed's agent restores it.
+/// A recovery: the survivor's agent makes a snapshot, and the seeds' agents restore it.
 extension PodRuntime {
-    package func seedAbsence(of record: ClusterRecord) async -> Absence? {
-        guard let seed = record.clusterWithSeed?.members.first?.name else { return nil }
-        await agents.inspect(seed, in: record)
+    package func seedAbsences(of record: ClusterRecord) async -> [String: Absence] {
+        let seeds = record.clusterWithSeed == nil ? [] : record.seedNames
+        await withTaskGroup(of: Void.self) { group in
+            for seed in seeds { group.addTask { await self.agents.inspect(seed, in: record) } }
+        }
+        var absences: [String: Absence] = [:]
+        for seed in seeds { absences[seed] = absence(ofSeed: seed) }
+        if seeds.count > 1, let report = agents[seeds[0]].evidence.report,
+            report.buildsSeedsTogether != true
+        {
+            let message = "the members' image is too old to build several members at once"
+            absences[seeds[1]] = Absence(message, isTransient: false)
+        }
+        return absences
+    }
+
+    private func absence(ofSeed seed: String) -> Absence? {
         if isReachable(seed) { return nil }
         let known = agents[seed]
         var absence = Absence(
-            "\(seed), the new cluster's first member: \(known.absence.message)",
+            "\(seed), a member of the new cluster: \(known.absence.message)",
             isTransient: known.absence.isTransient,
             cause: known.evidence.lacksRoom ? .noRoom : nil
         )
@@ -45,38 +59,49 @@ extension PodRuntime {
         try await send(.salvage, to: member).required(\.salvaged)
     }
 
-    /// Upkeep has created the seed's PVC and Pod.
+    /// Upkeep has created the seeds' PVCs and Pods.
     package func seed(
-        _ member: ClusterRecord.Member,
+        _ members: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        let target = SnapshotHolder.member(member.name)
+        let targets = members.map { SnapshotHolder.member($0.name) }
         let digest: String
         if let restore = record.recovery?.restore {
-            digest = try await copyFetchedSnapshot(of: restore, to: member.name, in: record)
+            digest = try await copyFetchedSnapshot(of: restore, to: targets, in: record)
         } else {
             let source = record.recovery?.source.map { SnapshotHolder.member($0.survivor) } ?? .work
-            digest = try await copySnapshot(snapshot.snapshot, from: source, to: target)
+            digest = try await copySnapshot(snapshot.snapshot, from: source, to: targets)
         }
         var sent = record
         // Older agents keep the data's authentication in a restore that has not begun, and in a
         // cluster without TLS.
-        switch record.restoredAuth(of: member) {
+        switch record.restoredAuth(of: members[0]) {
         case .disabled where record.recovery == nil: sent.accepted.spec.auth.enabled = false
         case .managed where !record.applied.spec.tls.isEnabled: sent.applied.spec.tls.mode = .auto
         default: break
         }
-        let order = Order.seed(
-            member: member,
-            snapshot: snapshot,
-            sha256: digest,
-            token: token,
-            record: sent,
-            rootUsers: identity.withLock { $0.rootUsers }
-        )
-        try await send(order, to: member.name)
+        let rootUsers = identity.withLock { $0.rootUsers }
+        _ = try await members.concurrentMap { [self, sent] member throws(OperatorError) in
+            let order = Order.seed(
+                member: member,
+                snapshot: snapshot,
+                sha256: digest,
+                token: token,
+                record: sent,
+                rootUsers: rootUsers,
+                cluster: members.count > 1 ? members : nil
+            )
+            let result = try await send(order, to: member.name)
+            // Each would otherwise start as a cluster of its own.
+            guard members.count == 1 || result.flag == true else {
+                throw OperatorError(
+                    .refused,
+                    "the agent of \(member.name) ignored the other members"
+                )
+            }
+        }
     }
 
     package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
@@ -109,10 +134,10 @@ extension PodRuntime {
         return isClear
     }
 
-    /// The PVC stays, and passes to the next seed or member with this name.
+    /// The PVC stays, for the next attempt.
     package func clearSeed(_ member: String) async throws(OperatorError) -> Bool {
         let record = try currentRecord()
-        // Nothing is written to a seed before this phase, and it has no Pod.
+        // Nothing is written to a seed that has no Pod.
         guard record.clusterWithSeed != nil else { return true }
         await agents.inspect(member, in: record)
         let known = agents[member]
@@ -125,7 +150,7 @@ extension PodRuntime {
         if known.absence.isTransient { return false }
         throw OperatorError(
             .control,
-            "cannot reach \(member), the new cluster's first member: \(known.absence.message)",
+            "cannot reach \(member), a member of the new cluster: \(known.absence.message)",
             remedy: "fix that, or delete \(location(of: member)), which holds only a copy"
         )
     }

@@ -28,11 +28,11 @@ extension PodRuntime {
         if record.isEphemeral { return [] }
         let claims = reader.cachedClaims(of: record).sorted { $0.name < $1.name }
         let need = volumeNeed(of: record)
-        let seed = record.clusterWithSeed?.members.first?.name
+        let seeds = record.seedNames
         var demands: [ClaimGrowth.Demand] = []
         for claim in claims {
             guard let name = claim.member,
-                name == seed || record.staying.contains(where: { $0.name == name })
+                seeds.contains(name) || record.staying.contains(where: { $0.name == name })
             else { continue }
             let free = agents[name].evidence.report?.freeBytes
             var demand = ClaimGrowth.Demand(

@@ -56,7 +56,7 @@ extension ObjectState {
             + workUpkeep() + all.dropFirst(count).flatMap(maintain)
     }
 
-    /// The members, followed by a seed and replaced members.
+    /// The members, followed by seeds and replaced members.
     private var tenants: [Tenant] {
         var tenants = record.managedMembers.map { member in
             var tenant = Tenant(
@@ -68,11 +68,10 @@ extension ObjectState {
             return tenant
         }
         if let next = record.clusterWithSeed {
-            var seed = Tenant(member: next.members[0], record: next, isNew: true)
-            if record.recovery == nil, let waiting = record.members.first(where: awaitsRoom) {
-                seed.vacancy = "\(waiting.name) may need its room"
+            tenants += next.members.filter { record.member($0.name) == nil }.map { member in
+                let vacancy = rival(of: member.name).map { "\($0) may need its room" }
+                return Tenant(member: member, record: next, isNew: true, vacancy: vacancy)
             }
-            tenants.append(seed)
         }
         for old in record.replaced ?? [] {
             var former = record
@@ -85,6 +84,17 @@ extension ObjectState {
         guard record.wantsNoPods else { return tenants }
         for index in tenants.indices { tenants[index].vacancy = "the cluster is stopped" }
         return tenants
+    }
+
+    /// A Pod that has no node yet, and is needed more than this seed's.
+    private func rival(of seed: String) -> String? {
+        if record.recovery?.phase != .building, let old = record.members.first(where: awaitsRoom) {
+            return old.name
+        }
+        let first = record.isStandby ? record.members.first?.name : record.seedNames.first
+        guard let first, seed != first else { return nil }
+        if let found = members[first], found.pod?.nodeName == nil { return first }
+        return work?.pod.flatMap { $0.nodeName == nil ? $0.name : nil }
     }
 
     private func awaitsRoom(_ member: ClusterRecord.Member) -> Bool {
@@ -191,14 +201,16 @@ extension ObjectState {
     }
 
     fileprivate func releaseSeed(_ name: String, isEmpty: Bool) -> [ObjectAction] {
-        guard record.reservedSeedName == name else { return [] }
+        guard record.seedNames.contains(name) else { return [] }
         var changes: [ObjectAction.Change] = []
         if let pod = members[name]?.pod, !pod.isTerminating { changes.append(.deletePod(pod)) }
         if let claim = members[name]?.claim, !claim.isTerminating {
             let hasNoData = isEmpty || claim.isUnbound
             changes.append(hasNoData ? .deleteClaim(claim) : .trashClaim(claim, at: now))
         }
-        return changes.map { ObjectAction($0, for: name, because: "its restore was withdrawn") }
+        return changes.map {
+            ObjectAction($0, for: name, because: "the new cluster does without it")
+        }
     }
 
     // MARK: - A lost record

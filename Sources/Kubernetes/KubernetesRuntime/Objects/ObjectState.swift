@@ -84,7 +84,7 @@ extension ClusterRecord {
         members.filter { !$0.isVoter && $0.hasLog && $0.departure == nil }
     }
 
-    /// The record of the cluster that a recovery is building; its only member is the seed.
+    /// The record of the cluster that a recovery is building; its members are the seeds.
     var clusterBeingBuilt: ClusterRecord? {
         guard let recovery, recovery.phase == .building, let source = recovery.source else {
             return nil
@@ -92,9 +92,10 @@ extension ClusterRecord {
         return successor(from: source)
     }
 
-    /// The cluster whose seed needs a Pod and PVC. For a reserved seed, a guess is enough.
+    /// The cluster whose seeds need Pods and PVCs. Until they are built, a guess is enough.
     var clusterWithSeed: ClusterRecord? {
         if let built = clusterBeingBuilt { return built }
+        if isStandby { return reservedSeed == nil ? nil : withCopies }
         guard reservedSeed != nil, let voter = voters.first(where: { $0.launch != nil }) else {
             return nil
         }
@@ -105,7 +106,7 @@ extension ClusterRecord {
     var podNames: Set<String> {
         var names = Set(managedMembers.map(\.name) + replacedMemberNames)
         names.formUnion(recovery?.retiring ?? [])
-        if let seed = clusterWithSeed?.members.first { names.insert(seed.name) }
+        names.formUnion(clusterWithSeed?.members.map(\.name) ?? [])
         return names
     }
 }

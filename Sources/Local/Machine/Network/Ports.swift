@@ -64,6 +64,17 @@ package final class Ports: Sendable {
         }
     }
 
+    /// Throws if another cluster has reserved one of these ports, or a process listens on it.
+    package func checkFree(_ slots: [ClusterRecord.Slot], uid: String) throws(OperatorError) {
+        _ = try claim(slots, avoiding: reserved(besides: uid))
+    }
+
+    private func reserved(besides uid: String) -> Set<Int> {
+        taken.withLock { taken in
+            taken.filter { $0.key != uid }.values.reduce(into: Set()) { $0.formUnion($1) }
+        }
+    }
+
     private func claim(
         _ slots: [ClusterRecord.Slot],
         avoiding others: Set<Int>
@@ -88,9 +99,7 @@ package final class Ports: Sendable {
     ) throws(OperatorError) -> ClusterRecord.Slot {
         var network = network
         if network.basePort == 0 { network.basePort = record.block }
-        let others = taken.withLock { taken in
-            taken.filter { $0.key != record.uid }.values.reduce(into: Set()) { $0.formUnion($1) }
-        }
+        let others = reserved(besides: record.uid)
         var failure: OperatorError?
         for slot in record.free(Ports.slots(ClusterRecord.Slot.count, in: network)) {
             guard Ports.all(in: [slot]).isDisjoint(with: others) else { continue }

@@ -129,10 +129,11 @@ package struct MemberTools: RecoveryTools {
     private static let removalMessage = "permanently removed from the cluster"
 
     package func restore(_ member: FirstMember) async throws(OperatorError) {
+        let cluster = member.cluster.map { "\($0.key)=\($0.value)" }.sorted()
         var arguments = [
             "snapshot", "restore", member.snapshot, "--data-dir", member.data, "--name",
             member.name,
-            "--initial-cluster", "\(member.name)=\(member.peerURL)",
+            "--initial-cluster", cluster.joined(separator: ","),
             "--initial-advertise-peer-urls", member.peerURL,
             "--initial-cluster-token", member.token,
             "--backend", member.isEtcd ? "bbolt" : "lmdb",

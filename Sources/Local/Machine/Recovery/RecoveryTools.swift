@@ -14,7 +14,7 @@ package protocol RecoveryTools: Sendable {
     /// False for an `etcd-member` release that ignores the authentication in its data.
     func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool
 
-    /// Creates the data directory of a single-member cluster from a snapshot.
+    /// Creates the data directory of one member of a new cluster from a snapshot.
     func restore(_ member: FirstMember) async throws(OperatorError)
 
     /// Loads a snapshot into a new directory, or applies a delta log segment to it. With neither,
@@ -46,13 +46,15 @@ package struct SurvivorCopy: Hashable, Sendable {
     }
 }
 
-/// The parameters for restoring the first member of a new cluster.
+/// The parameters for restoring one of the first members of a new cluster.
 package struct FirstMember: Hashable, Sendable {
     package var snapshot: String
     package var salvaged: Recovery.Salvaged
     package var data: String
     package var name: String
     package var peerURL: String
+    /// The peer URLs of all members, by name. By default this is the only one.
+    package var cluster: [String: String]
     package var token: String
     /// Whether the member will run upstream etcd.
     package var isEtcd: Bool
@@ -79,6 +81,7 @@ package struct FirstMember: Hashable, Sendable {
         self.data = data
         self.name = name
         self.peerURL = peerURL
+        cluster = [name: peerURL]
         self.token = token
         self.isEtcd = isEtcd
         self.disablesAuth = disablesAuth

@@ -9,6 +9,7 @@ extension KubernetesChecker {
         checkPatience(of: plan)
         for step in plan.steps {
             switch step {
+            case .rebuild(.keepOneSeed): world.stage.count(.oneSeedKept)
             case .rebuild(.makeRoom): world.stage.count(.roomMade)
             case .rebuild(.skipReplacedData(let id)): skippedSafetyBackups.insert(id)
             default: break
@@ -21,11 +22,12 @@ extension KubernetesChecker {
     func operatorSaved(record new: Object, over old: Object) {
         guard let record = world.record, record.recovery?.phase == .retiring,
             new["data", "epoch"] == old["data", "epoch"],
-            old.clusterRecord?.recovery?.phase == .building, let seed = record.members.first
+            old.clusterRecord?.recovery?.phase == .building
         else { return }
         let nodes: String = new["data", "nodes"].stringValue ?? ""
-        if nodes.contains("\"\(seed.name)\"") { return }
-        report(Self.convergence, "the record has \(seed.name) as launched, but not its node")
+        for seed in record.members where !nodes.contains("\"\(seed.name)\"") {
+            report(Self.convergence, "the record has \(seed.name) as launched, but not its node")
+        }
     }
 
     /// Returns whether this first member of a new cluster has a restore's snapshot. A second run of

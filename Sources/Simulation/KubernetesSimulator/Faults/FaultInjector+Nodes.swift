@@ -69,18 +69,19 @@ extension FaultInjector {
 
     func failNode(_ generator: inout Generator) -> Bool {
         guard let node = busyNodes(&generator).first else { return false }
+        fail(node, &generator)
+        return true
+    }
+
+    func fail(_ node: SimulatedNode, _ generator: inout Generator) {
         let local = world.volumes.filter { $0.node === node }
         let isPermanent = generator.chance(0.4) && mayDestroy(local)
         let delay = seconds(5...150, &generator)
         disconnect(node, as: isPermanent ? .destroyed : .down)
         world.cutPower(of: node)
-        guard isPermanent else {
-            reconnect([node], after: delay)
-            return true
-        }
+        guard isPermanent else { return reconnect([node], after: delay) }
         for volume in local { volume.isDestroyed = true }
         world.stage.plan(in: delay) { [unowned self] in replace(node) }
-        return true
     }
 
     private func replace(_ node: SimulatedNode) {

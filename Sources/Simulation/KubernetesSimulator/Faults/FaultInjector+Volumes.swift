@@ -48,6 +48,26 @@ extension FaultInjector {
         return true
     }
 
+    /// Takes the PVC or the node of the next seed that is built beside others.
+    func doomSeed() {
+        world.loseSeed = { [unowned self] volume in
+            if world.stage.generator.chance(0.6) { world.loseSeed = nil }
+            let delay = world.stage.generator.pick([1, 50_000, 500_000, 3_000_000])
+            world.stage.plan(in: delay) { [unowned self] in
+                guard !isStopped, volume.isSound, mayDestroy([volume]),
+                    let container = world.containers.first(where: { $0.volume === volume })
+                else { return }
+                world.stage.count(.seedLost)
+                var generator = world.stage.generator
+                if container.node.state == .up, generator.chance(0.4) {
+                    return fail(container.node, &generator)
+                }
+                deleteClaim(of: volume)
+                world.store.delete(.pods, volume.member)
+            }
+        }
+    }
+
     /// A volume comes back blank, or only without the member's data.
     func wipeVolume(_ generator: inout Generator) -> Bool {
         guard let record = world.record else { return false }

@@ -23,10 +23,13 @@ final class FaultInjector {
 
     func start() { schedule.start() }
 
+    var isStopped: Bool { schedule.isStopped }
+
     /// Heals all that is not destroyed.
     func stop() {
         schedule.stop()
         world.faultEnds = [:]
+        world.loseSeed = nil
         for process in world.operators { process.pendingFault = nil }
         for node in world.nodes {
             reconnect(node)
@@ -64,6 +67,7 @@ final class FaultInjector {
         case .eviction: return evictPods(&generator)
         case .claimDeletion: return deleteClaims(&generator)
         case .wipe: return wipeVolume(&generator)
+        case .lostSeed: doomSeed()
         case .drain: return drainNode(&generator)
         case .nodeFailure: return failNode(&generator)
         case .nodePartition: return partitionNodes(&generator)

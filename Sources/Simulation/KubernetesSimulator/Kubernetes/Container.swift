@@ -50,11 +50,15 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
         }
         let checker = world.checker
         let truncates = world.options.bug == .truncatesSnapshot
-        let tools = SimulatedTools(
+        var tools = SimulatedTools(
             disk: volume.disk,
             mistake: truncates ? OperatorMistake.losesLastWrite : nil,
             willRestore: { clusterID, _ in checker.seedBuilt(clusterID) }
         )
+        tools.builtOneOfSeveral = { [unowned world] seed in
+            world.stage.count(.seedBuiltTogether)
+            if let volume = world.volume(of: seed.name) { world.loseSeed?(volume) }
+        }
         let identity = AgentIdentity(
             cluster: KubernetesWorld.cluster,
             member: volume.member,

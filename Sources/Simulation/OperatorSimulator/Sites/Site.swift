@@ -149,6 +149,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             unstartedRestores.insert(id)
         }
         for case .rebuild(let step) in plan.steps {
+            if step == .copyStandby { world.stage.count(.standbyCopied) }
+            if step == .keepOneSeed { world.stage.count(.oneSeedKept) }
             switch step {
             case .promoteStandby where seen.members.first?.directory == .intact: continue
             case .buildSeed, .usePreparedSeed, .promoteStandby:

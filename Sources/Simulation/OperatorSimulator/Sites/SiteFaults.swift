@@ -35,6 +35,7 @@ extension SiteWorld {
             )
             machine.note(.fault, "\(bucket.path) is down until \(bucket.downUntil / 1_000_000)s")
         case .failover, .splitBrain, .recreation: return failOver(fault, &generator)
+        case .lostSeed: machine.doomedSeeds = 1
         case .earlyLoss: site.isDoomed = true
         case .lostSegment: return primary.loseSegment(&generator)
         case .userDrift: return primary.changeUserByHand(&generator)

@@ -41,6 +41,7 @@ package final class SiteSimulation {
             hasAuthentication: options.sites.hasAuthentication,
             stores: ["/stores/first"] + (options.sites.hasSecondStore ? [SiteSpec.secondStore] : [])
         )
+        spec.stagesAllMembers = options.sites.stagesAllMembers
         spec.isEncrypted = options.sites.isEncrypted
         spec.users["ann"] = SiteSpec.User()
         world.addSite(spec)

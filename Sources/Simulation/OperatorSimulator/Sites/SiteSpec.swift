@@ -63,6 +63,7 @@ struct SiteSpec {
     /// The timeline that a standby is told to follow.
     var timeline: String?
     var promotes = false
+    var stagesAllMembers = false
     var users: [String: User] = [:]
 
     var text: String {
@@ -72,6 +73,7 @@ struct SiteSpec {
         let standby = follows.map { stores in
             var fields = ["cluster: world", store(stores[0]), "promote: \(promotes)"]
             if stores.count > 1 { fields.append("secondary: { \(store(stores[1])) }") }
+            if stagesAllMembers { fields.append("allMembers: true") }
             if let timeline { fields.append("timeline: \"\(timeline)\"") }
             return "{ \(fields.joined(separator: ", ")) }"
         }

@@ -183,11 +183,16 @@ package enum Fault: String, CaseIterable, Sendable {
     /// Saving users' credentials fails for a while.
     case credentialsOutage
 
+    // What happens in all three worlds.
+
+    /// Of the next members that are built side by side, one fails or is lost within seconds.
+    case lostSeed
+
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
         let own = Fault.allCases.dropFirst(Fault.ofMembers.count).prefix { $0 != .staleCache }
-        return Array(own) + [.replacement]
+        return Array(own) + [.replacement, .lostSeed]
     }()
     package static let ofKubernetes: [Fault] = {
         let shared: [Fault] = [
@@ -195,7 +200,7 @@ package enum Fault: String, CaseIterable, Sendable {
             .settings,
         ]
         let own = Fault.allCases.drop { $0 != .staleCache }.prefix { $0 != .replacement }
-        return shared + Array(own) + [.restore, .replacement]
+        return shared + Array(own) + [.restore, .replacement, .lostSeed]
     }()
     package static let ofSites: [Fault] = {
         let shared: [Fault] = [

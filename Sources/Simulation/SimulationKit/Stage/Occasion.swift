@@ -118,6 +118,10 @@ package enum Occasion: String, CaseIterable, Sendable {
     case stepRestoreBegun
     /// A cluster that goes back to a snapshot has taken the place of the one before.
     case restored
+    /// A member was built beside others; it was lost before it ran; a rebuild fell back to one.
+    case seedBuiltTogether
+    case seedLost
+    case oneSeedKept
     /// The gate allowed a user's request to replace a member.
     case replacementGranted
     case replacementRefused
@@ -179,6 +183,7 @@ package enum Occasion: String, CaseIterable, Sendable {
     case userKept
     /// Restored data lacked a user that the operator had changed.
     case outdatedUserLeftOut
+    case standbyCopied
 
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })
@@ -192,13 +197,16 @@ package enum Occasion: String, CaseIterable, Sendable {
             .stepMemberPromoted, .stepLeaderMoved, .stepRecoveryBegun, .stepRecoveryCancelled,
             .stepSurvivorChosen, .stepSalvaged, .stepSeedBuilt, .stepRecovered, .stepMemberUpdated,
             .stepRolledOut, .stepScaled, .writeForgiven, .stepRestoreBegun, .restored,
-            .replacementGranted, .replacementRefused,
+            .seedBuiltTogether, .seedLost, .oneSeedKept, .replacementGranted, .replacementRefused,
         ]
         return shared
             + Array(Occasion.allCases.drop { $0 != .podEvicted }.prefix { $0 != .stepBackupTaken })
     }()
     package static let ofSites: [Occasion] = {
-        let shared: [Occasion] = [.stepRecoveryBegun, .stepRolledOut, .stepMemberGivenUp]
+        let shared: [Occasion] = [
+            .stepRecoveryBegun, .stepRolledOut, .stepMemberGivenUp, .seedBuiltTogether, .seedLost,
+            .oneSeedKept,
+        ]
         return shared + Array(Occasion.allCases.drop { $0 != .stepBackupTaken })
     }()
 }

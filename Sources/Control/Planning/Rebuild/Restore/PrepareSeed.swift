@@ -1,13 +1,17 @@
 import ClusterAPI
 
-/// Builds a restored cluster's first member while the old members serve, so that clients wait only
-/// for the switch, however large the data is.
+/// Builds a restored cluster's members while the old ones serve, so that clients wait only for the
+/// switch, however large the data is.
 extension ClusterView {
-    static let seedProgress = "building the first member of the restored cluster"
+    static let seedProgress = "building the members of the restored cluster"
     /// How long a lack of room may be due to Pods that are still terminating.
     private static let roomDelay = Duration.seconds(15)
     /// How long the old members stay stopped for a seed that does not run.
     private static let seedTimeout = Duration.seconds(90)
+    /// How much longer than the first seed's Pod the others may take, while the old members serve.
+    private static let servingSeedWait = Duration.seconds(120)
+    /// The same while clients wait.
+    private static let stoppedSeedWait = Duration.seconds(15)
 
     /// The seed's Pod can start meanwhile, now that it cannot take the work Pod's room.
     func reserveSeedDuringFetch(for wanted: ClusterSpec.Restore) -> [Proposal] {
@@ -33,6 +37,11 @@ extension ClusterView {
         guard let model else { return nil }
         let why = "spec.restore (id \(prepared.id)) requests \(prepared.source)"
         let phase: Plan.Phase = voters.hasQuorum ? .running : .recovering
+        if seen.runningStep == nil, let absence = seen.otherSeedsAbsence {
+            if let step = keepOneSeed(after: Self.servingSeedWait, phase) { return [step] }
+            noteDelay(of: prepared.id, by: absence, &findings)
+            return []
+        }
         let build = seen.seedBuild(from: prepared)
         if let build, let failure = build.failure, seen.runningStep?.preparesSeed != true {
             findings.note(.unmet, .restoreFailed, "cannot start restore \(prepared.id): \(failure)")
@@ -81,24 +90,32 @@ extension ClusterView {
         return []
     }
 
-    /// Deletes a seed whose restore was withdrawn.
+    /// Nil while the seeds after the first are worth waiting for.
+    private func keepOneSeed(after limit: Duration, _ phase: Plan.Phase) -> Proposal? {
+        guard let absence = seen.otherSeedsAbsence else { return nil }
+        let waited = seen.otherSeedsAwaitedSince.map(elapsed(since:)) ?? .zero
+        if absence.isTransient, waited < limit { return nil }
+        return .act(.keepOneSeed, because: absence.message, phase)
+    }
+
+    /// Deletes the seeds of a restore that was withdrawn, or of a recovery that was canceled.
     func releaseSeed() -> [Proposal] {
         guard record.reservedSeed != nil, wantedRestore == nil,
             seen.seedAbsence?.isTransient != true
         else { return [] }
-        return [.act(.releaseSeed, because: "its restore was removed from spec.restore", .running)]
+        return [.act(.releaseSeed, because: "no restore or recovery needs them", .running)]
     }
 
     // MARK: - With the members stopped
 
-    /// The seed that was built beforehand is what building it now would give.
+    /// The seeds that were built beforehand are what building them now would give.
     func isSeedPrepared(for recovery: Recovery) -> Bool {
         guard let build = recovery.restore.flatMap(seen.seedBuild(from:)), build.isUsable,
             let built = build.contents, let source = recovery.source,
-            let seed = record.successor(from: source)?.members.first,
+            let seeds = record.successor(from: source)?.members,
             let needed = recovery.seedSnapshot(reportedRevision: seen.reportedRevision)
         else { return false }
-        return built.recipe == SeedRecipe(seed, token: source.token, in: record)
+        return built.recipe == SeedRecipe(seeds, token: source.token, in: record)
             && built.revision >= needed.revision + needed.bump
             && Set(seen.outdatedUsers(in: build.restore)).isSubset(of: build.deletedUsers)
     }
@@ -116,9 +133,19 @@ extension ClusterView {
         return .wait(for: "the first member's Pod", because: absence.message, recheckAfter: delay)
     }
 
+    /// Waits a little for the seeds after the first, and then goes on without them.
+    func placeOtherSeeds(_ absence: Absence) -> Proposal {
+        keepOneSeed(after: Self.stoppedSeedWait, .recovering)
+            ?? .wait(
+                for: "the other new members' Pods",
+                because: absence.message,
+                recheckAfter: .milliseconds(300)
+            )
+    }
+
     /// Why a restore gives the old cluster back; nil while its seed runs or may yet run.
     func seedFailure(in recovery: Recovery) -> String? {
-        guard recovery.phase == .building, record.reservedSeed != nil, !hasLostQuorum,
+        guard recovery.phase == .building, isMeantToRun, !hasLostQuorum,
             let restore = recovery.restore, RestoreOrigin(id: restore.id) == .requested,
             let absence = seen.seedAbsence, !absence.isTransient
         else { return nil }

@@ -1,16 +1,22 @@
 package import ClusterAPI
 
-/// The name that is set aside for a restored cluster's first member, so that its data can be built
-/// while the old members serve. No other member ever gets it.
+/// The names that are set aside for a rebuilt cluster's first members, so that their data can be
+/// built while the old members serve. No other member ever gets them.
 package struct ReservedSeed: Hashable, Sendable, Codable {
+    /// The first seed's.
     package var ordinal: Int
+    /// The number of seeds; nil for one. It only ever drops, and then to one.
+    package var count: Int?
     package var at: Timestamp
     /// The ID of a restore that was canceled while the seed was absent. It stops the members once.
     package var stoppedFor: String?
+
+    var ordinals: [Int] { (0..<max(count ?? 1, 1)).map { ordinal + $0 } }
 }
 
-/// The last attempt to build the reserved seed. A new operator builds it again.
+/// The last attempt to build the reserved seeds. A new operator builds them again.
 package struct SeedBuild: Hashable, Sendable {
+    /// The name of the first.
     package var seed: String
     package var restore: PreparedRestore
     /// When it ended, on the monotonic clock.
@@ -45,32 +51,40 @@ package struct SeedBuild: Hashable, Sendable {
     }
 }
 
-/// What a seed's data depends on, apart from its snapshot, first revision and passwords.
+/// What the seeds' data depends on, apart from its snapshot, first revision and passwords.
 package struct SeedRecipe: Hashable, Sendable {
-    let name: String
-    let peerURL: String
+    let names: [String]
+    let peerURLs: [String]
+    let disks: [String?]
     let token: String
     let isEmbedded: Bool?
     let auth: RestoredAuth
 
-    package init(_ seed: ClusterRecord.Member, token: String, in record: ClusterRecord) {
-        (name, peerURL, self.token) = (seed.name, seed.peerURL, token)
-        (isEmbedded, auth) = (seed.launch?.isEmbedded, record.restoredAuth(of: seed))
+    package init(_ seeds: [ClusterRecord.Member], token: String, in record: ClusterRecord) {
+        (names, peerURLs, disks) = (seeds.map(\.name), seeds.map(\.peerURL), seeds.map(\.disk))
+        self.token = token
+        (isEmbedded, auth) = (seeds[0].launch?.isEmbedded, record.restoredAuth(of: seeds[0]))
     }
 }
 
 extension ClusterRecord {
-    package var reservedSeedName: String? { reservedSeed.map { "\(name)-\($0.ordinal)" } }
+    /// The members that a rebuild creates, or has reserved.
+    package var seedNames: [String] {
+        let isBuilding = recovery.map { $0.source != nil && $0.phase != .retiring } ?? false
+        return (reservedSeed?.ordinals ?? (isBuilding ? [nextOrdinal] : [])).map { "\(name)-\($0)" }
+    }
 
+    /// Sets a name aside for each member that the spec asks for. A standby has the first already.
     package mutating func reserveSeed(at now: Timestamp) {
         guard reservedSeed == nil else { return }
-        reservedSeed = ReservedSeed(ordinal: nextOrdinal, at: now)
-        nextOrdinal += 1
+        let count = max(accepted.spec.replicas - (isStandby ? 1 : 0), 1)
+        reservedSeed = ReservedSeed(ordinal: nextOrdinal, count: count > 1 ? count : nil, at: now)
+        nextOrdinal += count
     }
 
     /// Gives the cluster that a restore builds the identity that its seed was prepared with.
     package mutating func takeIdentity(of build: SeedBuild?) {
-        guard let build, let contents = build.contents, build.seed == reservedSeedName,
+        guard let build, let contents = build.contents, build.seed == seedNames.first,
             build.restore == recovery?.restore, member(contents.model) != nil
         else { return }
         recovery?.source?.token = contents.recipe.token
@@ -93,10 +107,19 @@ extension ClusterRecord {
 }
 
 extension Observation {
+    /// - Parameter absences: By the seed's name.
+    package mutating func noteSeeds(absent absences: [String: Absence], in record: ClusterRecord) {
+        let names = record.seedNames
+        seedAbsence = names.first.flatMap { absences[$0] }
+        guard seedAbsence == nil else { return }
+        let others = names.compactMap { absences[$0] }
+        otherSeedsAbsence = others.first { !$0.isTransient } ?? others.first
+    }
+
     /// The attempt to build the reserved seed from this snapshot; nil if none has ended.
     func seedBuild(from restore: PreparedRestore) -> SeedBuild? {
         guard case .read(let record) = record, let seedBuild, seedBuild.restore == restore,
-            seedBuild.seed == record.reservedSeedName
+            seedBuild.seed == record.seedNames.first
         else { return nil }
         return seedBuild
     }

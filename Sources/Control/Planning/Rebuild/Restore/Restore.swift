@@ -1,7 +1,7 @@
 import ClusterAPI
 
 extension ClusterView {
-    /// Begins a restore once its snapshot is fetched and its first member is built. Until then the
+    /// Begins a restore once its snapshot is fetched and its seeds are built. Until then the
     /// members keep serving, and a failure changes nothing.
     func restore(_ findings: inout Findings) -> [Proposal] {
         guard record.phase == .bootstrapped, let wanted = wantedRestore else { return [] }

@@ -44,9 +44,35 @@ extension ClusterRecord {
         return "\(cluster) is a standby; restore its source, or promote it first"
     }
 
-    /// Makes a standby a cluster of one member that has data.
+    /// The standby with its copies as members, which changes all IDs.
+    package var withCopies: ClusterRecord {
+        guard isStandby, let ordinals = reservedSeed?.ordinals else { return self }
+        let first = members[0]
+        let slots = slots(forSeeds: [first.name] + seedNames, like: first)
+        let urls = slots.map { $0.peerURL(tls: first.hasPeerTLS) }
+        let identity = ExpectedIdentity(peerURLs: urls, token: token)
+        var all = self
+        all.clusterID = identity.clusterID
+        all.members[0].id = identity.memberIDs[0]
+        for (index, name) in seedNames.enumerated() {
+            let copy = Member(
+                name: name,
+                ordinal: ordinals[index],
+                slot: slots[index + 1],
+                id: identity.memberIDs[index + 1],
+                disk: all.nextDisk(of: applied.spec),
+                peerTLS: first.hasPeerTLS
+            )
+            all.members.append(copy)
+        }
+        if let launch = first.launch { all.configureMembers(like: launch) }
+        return all
+    }
+
+    /// Makes a standby a cluster whose members have data.
     package mutating func finishPromotion() {
         guard var entry = restores?.last else { return }
+        self = withCopies
         entry.isDone = true
         var earlier = Array((restores ?? []).dropLast())
         // It may have been copied from the source's spec, and would replace the promoted data.
@@ -58,8 +84,10 @@ extension ClusterRecord {
         }
         restores = earlier + [entry]
         inheritance = nil
-        members[0].launched = true
-        members[0].hasLog = true
+        for index in members.indices {
+            members[index].launched = true
+            members[index].hasLog = true
+        }
         activity = .serving
     }
 }

@@ -55,6 +55,7 @@ extension ClusterView {
         if let lack { findings.note(.underway, .certificatesPending, lack) }
         if seen.staged?.checked != nil {
             if lack == nil, standby.mayPromote {
+                if let why = obstacleToCopies { return .act(.keepOneSeed, because: why, .standby) }
                 let caveat = standby.caveat
                 let why = purpose + (caveat.map { "; \($0)" } ?? "")
                 return .act(.promoteStandby(caveat: caveat), because: why, .standby)
@@ -62,6 +63,7 @@ extension ClusterView {
             if let pending = standby.pending {
                 return .act(.stageStandby(pending), because: purpose, .standby)
             }
+            if let step = maintainCopies(standby) { return step }
         }
         let delay: Duration = seen.promotionAsked == nil ? .seconds(1) : .milliseconds(100)
         let what = "changes of \(standby.source)"
@@ -80,6 +82,8 @@ extension ClusterView {
         } else if standby.lag.map({ $0 > StandbyView.maxLag }) ?? true {
             let what = seen.fetching ?? "catching up with \(standby.source)"
             findings.note(.underway, .standbyBehind, what)
+        } else {
+            noteCopies(&findings)
         }
     }
 

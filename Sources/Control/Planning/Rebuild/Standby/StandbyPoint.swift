@@ -94,6 +94,11 @@ package struct StagedData: Hashable, Sendable {
     /// The last failure and the number in a row, until an update succeeds.
     package var failure: String?
     package var failures = 0
+    /// The reserved seeds whose data is the same: it was copied, and has had every update since.
+    package var copies: [String] = []
+    /// Why they last fell out of step, and when; nil once they are in step.
+    package var copyFailure: String?
+    package var copyFailedAt: Timestamp?
 
     package init(at: Timestamp) {
         self.at = at

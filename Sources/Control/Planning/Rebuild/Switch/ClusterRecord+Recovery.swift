@@ -5,11 +5,15 @@ extension ClusterRecord {
     /// - Parameter voters: The presumed voters. Stopped members cannot reveal them any more.
     package mutating func beginRecovery(_ recovery: Recovery, voters: [String]) {
         self.recovery = recovery
+        reserveSeed(at: recovery.at)
         keepVotes(of: voters)
     }
 
-    /// A cancelled restore has changed nothing, so it may be requested again.
+    /// A cancelled restore has changed nothing, so it may be requested again. Its seeds stay
+    /// reserved until they are released.
     package mutating func cancelRecovery() {
+        // An earlier release built its seed under the next name, without reserving it.
+        if let recovery { reserveSeed(at: recovery.at) }
         dropRestore()
         recovery = nil
     }
@@ -93,20 +97,27 @@ extension ClusterRecord {
         recovery?.lastFailure = nil
     }
 
-    /// The record of the new cluster, whose only member is the seed. Nil if the survivor or its
+    /// The record of the new cluster, whose members are the seeds. Nil if the survivor or its
     /// configuration is unknown.
     package func successor(from source: Recovery.Source) -> ClusterRecord? {
-        guard let (first, newID) = seed(of: source),
+        guard let (seeds, newID) = seeds(of: source),
             let model = member(source.model ?? source.survivor),
             // Prefer the configuration that is known to start.
             let launch = model.lastGood ?? model.launch
         else { return nil }
         var next = self
-        next.succeed(with: first, clusterID: newID, token: source.token)
-        let flags = MemberFlags(record: next, spec: next.applied.spec)
-        next.members[0].launch = launch
-        next.members[0].launch?.arguments = flags.arguments(first, like: launch)
+        next.succeed(with: seeds, clusterID: newID, token: source.token)
+        next.configureMembers(like: launch)
         return next
+    }
+
+    /// Gives each first member of a cluster this configuration, with its own name and addresses.
+    mutating func configureMembers(like launch: LaunchRecord) {
+        let flags = MemberFlags(record: self, spec: applied.spec)
+        for (index, member) in members.enumerated() {
+            members[index].launch = launch
+            members[index].launch?.arguments = flags.arguments(member, like: launch)
+        }
     }
 
     package mutating func finishRecovery() {

@@ -178,6 +178,7 @@ extension ClusterView {
         }
         guard let wanted = restoreBeyondSurvivor else {
             if let absence = seen.seedAbsence { return placeSeed(absence, in: recovery) }
+            if let absence = seen.otherSeedsAbsence { return placeOtherSeeds(absence) }
             let step: RebuildStep = isSeedPrepared(for: recovery) ? .usePreparedSeed : .buildSeed
             return .act(step, because: recovery.why)
         }

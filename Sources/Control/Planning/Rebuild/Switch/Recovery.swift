@@ -11,7 +11,7 @@ package struct Recovery: Hashable, Sendable, Codable {
         case stopping
         /// A snapshot is made from a copy of the survivor's data.
         case salvaging
-        /// The snapshot is restored into the first member of the new cluster.
+        /// The snapshot is restored into the first members of the new cluster.
         case building
         /// The old members' directories are marked as retired and moved to the trash.
         case retiring
@@ -71,7 +71,7 @@ package struct Recovery: Hashable, Sendable, Codable {
         /// The number of entries at the end of its log that it did not know to be committed.
         package var undecided: UInt64
         package var token: String
-        /// The member whose slot and configuration the seed takes, if not the survivor.
+        /// The member whose slot and configuration the first seed takes, if not the survivor.
         package var model: String?
 
         package init(
@@ -133,35 +133,54 @@ extension Recovery {
 }
 
 extension ClusterRecord {
-    /// The first member of the new cluster, and that cluster's ID. It takes the slot of an
-    /// old member, which never runs again, unless members have host names of their own.
-    package func seed(of source: Recovery.Source) -> (member: Member, clusterID: String)? {
+    /// The first members of the new cluster, and that cluster's ID.
+    package func seeds(of source: Recovery.Source) -> (members: [Member], clusterID: String)? {
         guard let model = member(source.model ?? source.survivor) else { return nil }
-        let ordinal = reservedSeed?.ordinal ?? nextOrdinal
-        let seedName = "\(name)-\(ordinal)"
-        let slot = model.slot.domain.map { Slot(member: seedName, domain: $0) } ?? model.slot
+        let ordinals = reservedSeed?.ordinals ?? [nextOrdinal]
+        let names = ordinals.map { "\(name)-\($0)" }
+        let slots = slots(forSeeds: names, like: model)
         let tls = model.hasPeerTLS
-        let identity = ExpectedIdentity(peerURLs: [slot.peerURL(tls: tls)], token: source.token)
-        let seed = Member(
-            name: seedName,
-            ordinal: ordinal,
-            slot: slot,
-            id: identity.memberIDs[0],
-            launched: true,
-            hasLog: true,
-            peerTLS: tls
-        )
-        return (seed, identity.clusterID)
+        let urls = slots.map { $0.peerURL(tls: tls) }
+        let identity = ExpectedIdentity(peerURLs: urls, token: source.token)
+        // A single seed is the last resort, and so depends on no other disk.
+        let disks = names.count == 1 ? [] : (rollout?.target ?? applied).spec.storage.paths
+        let seeds = names.indices.map { index in
+            Member(
+                name: names[index],
+                ordinal: ordinals[index],
+                slot: slots[index],
+                id: identity.memberIDs[index],
+                launched: true,
+                hasLog: true,
+                disk: disks.isEmpty ? nil : disks[index % disks.count],
+                peerTLS: tls
+            )
+        }
+        return (seeds, identity.clusterID)
+    }
+
+    /// Unless members have host names of their own, the seeds take the slots of the old members,
+    /// which never run again. Clients then keep their endpoints.
+    func slots(forSeeds names: [String], like model: Member) -> [Slot] {
+        if let domain = model.slot.domain { return names.map { Slot(member: $0, domain: domain) } }
+        let block = (0..<Slot.count).map { number in
+            Slot(address: model.slot.address, block: model.slot.block, number: number)
+        }
+        var slots = [model.slot]
+        for slot in (staying + members).map(\.slot) + free(block) where !slots.contains(slot) {
+            slots.append(slot)
+        }
+        return Array(slots.prefix(names.count))
     }
 
     /// Replaces the old cluster with the new one.
-    package mutating func succeed(with seed: Member, clusterID: String, token: String) {
+    package mutating func succeed(with seeds: [Member], clusterID: String, token: String) {
         let old = members
         unmanagedVoters = nil
         let oldID = self.clusterID
         recovery?.clusterID = oldID
-        members = [seed]
-        nextOrdinal = max(nextOrdinal, seed.ordinal + 1)
+        members = seeds
+        passOver(seeds.map(\.name))
         self.clusterID = clusterID
         self.token = token
         incarnation += 1

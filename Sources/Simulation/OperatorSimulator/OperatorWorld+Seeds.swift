@@ -1,0 +1,36 @@
+import Controller
+import DiskIO
+import Machine
+import Planning
+import SeededRandom
+import SimulationKit
+import StorageDoubles
+
+extension OperatorWorld {
+    /// Brings about a pending `Fault.lostSeed`. One seed of each cluster is always spared.
+    func mayLose(_ seed: FirstMember) throws(OperatorError) {
+        stage.count(.seedBuiltTogether)
+        guard doomedSeeds > 0, seed.name != seed.cluster.keys.max() else { return }
+        doomedSeeds -= 1
+        // A site gets one replacement an hour, which is long to simulate.
+        if stage.generator.chance(0.3) || site?.hasLostMember == true {
+            note(.fault, "building \(seed.name) fails")
+            throw OperatorError(.process, "the tool was killed")
+        }
+        site?.hasLostMember = true
+        stage.plan(in: stage.generator.pick([1, 20_000, 300_000, 3_000_000])) { [unowned self] in
+            guard process(using: seed.data) == nil, rottenCount == 0,
+                record?.member(seed.name) == nil || intactStayingVoters > 1
+            else { return }
+            note(.fault, "\(seed.name) is lost before it runs")
+            stage.count(.seedLost)
+            do throws(DiskError) {
+                guard try disk.status(seed.data) != nil else { return }
+                try disk.removeAll(seed.data)
+                try disk.syncDirectory(Path.parent(of: seed.data))
+            } catch {
+                fatalError("cannot wipe a simulated directory: \(error)")
+            }
+        }
+    }
+}
