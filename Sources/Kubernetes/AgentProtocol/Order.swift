@@ -37,7 +37,7 @@ package indirect enum Order: Sendable, Codable {
     case transfer(order: TransferOrder)
     /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
     /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
-    /// `cluster` is all of the new members, if there are several. An agent that knows it sets `flag`.
+    /// `cluster` is all new members, if there are several. An agent that knows it sets `flag`.
     case seed(
         member: ClusterRecord.Member,
         snapshot: Recovery.Salvaged,

@@ -21,7 +21,10 @@ extension DirectoryVolumes {
         let target = try onDisk { () throws(DiskError) in try directory.disk.target(of: files.path)
         }
         guard try clear(files.path) else { return false }
-        if let target { removeSeed(at: target) }
+        // Any other link is a user's.
+        if let target, target.parent.lastComponent.hasPrefix("etcd-operator-") {
+            removeSeed(at: target)
+        }
         // The record is about to forget it, so a power loss must not bring it back.
         let (disk, members) = (directory.disk, directory.path + "/members")
         try onDisk { () throws(DiskError) in

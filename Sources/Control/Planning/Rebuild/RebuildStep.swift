@@ -59,7 +59,7 @@ package enum RebuildStep: Hashable, Sendable {
             ("ReserveSeedMember", nil, "reserve names for the restored cluster's members")
         case .keepOneSeed:
             (
-                "KeepOneSeedMember", nil,
+                "KeepOneSeedMember", .oneSeedKept,
                 "build one member of the new cluster, and add the others later"
             )
         case .prepareSeed(let prepared, _):

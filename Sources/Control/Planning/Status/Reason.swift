@@ -108,6 +108,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case notServing = "NotServing"
     case observerSuspect = "ObserverSuspect"
     case operatorStuck = "OperatorStuck"
+    case oneSeedKept = "OneSeedKept"
     case ordered = "Ordered"
     case outOfMemory = "OutOfMemory"
     case outOfReach = "OutOfReach"

@@ -220,7 +220,7 @@ extension Recovery {
         switch phase {
         case .stopping: return "step 1 of \(total): stopping the members"
         case .salvaging: return "step 2 of \(total): saving the current data"
-        case .building: return "step \(total - 1) of \(total): building the first member"
+        case .building: return "step \(total - 1) of \(total): building the new members"
         case .retiring: return "step \(total) of \(total): retiring the old members"
         }
     }
