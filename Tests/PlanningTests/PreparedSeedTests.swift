@@ -100,6 +100,13 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
 
+    @Test func `the other seeds give way to an old member whose Pod cannot run`() {
+        var seen = reserved()
+        let absence = Absence("no volume is left", isTransient: false, cause: .podCannotRun)
+        seen.members[2].directory = .unreachable(absence)
+        #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
+    }
+
     @Test(arguments: [(false, 120), (true, 15)])
     func `other seeds are awaited briefly if clients wait`(isStopped: Bool, seconds: Int64) {
         var seen = isStopped ? building() : reserved()

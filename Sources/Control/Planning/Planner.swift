@@ -18,6 +18,7 @@ package struct Planner {
         { cluster, _ in cluster.spec.paused ? [Proposal(.paused)] : [] },
         { $0.leaveCanceledAdoption(&$1) },
         { $0.delete(&$1) },
+        { cluster, _ in cluster.giveRoomToMembers() },
         { $0.restore(&$1) },
         { $0.recover(&$1) },
         { $0.stop(&$1) },

@@ -88,10 +88,12 @@ extension ObjectState {
 
     /// A Pod that has no node yet, and is needed more than this seed's.
     private func rival(of seed: String) -> String? {
-        if record.recovery?.phase != .building, let old = record.members.first(where: awaitsRoom) {
-            return old.name
-        }
         let first = record.isStandby ? record.members.first?.name : record.seedNames.first
+        if record.recovery?.phase != .building, let old = record.members.first(where: awaitsRoom) {
+            // The planner gives up the other seeds. Only with a Pod can their PVCs be deleted too.
+            let isKept = !record.isStandby && seed != first && members[seed]?.pod?.nodeName != nil
+            return isKept ? nil : old.name
+        }
         guard let first, seed != first else { return nil }
         if let found = members[first], found.pod?.nodeName == nil { return first }
         return work?.pod.flatMap { $0.nodeName == nil ? $0.name : nil }

@@ -98,6 +98,19 @@ extension ClusterView {
         return .act(.keepOneSeed, because: absence.message, phase)
     }
 
+    /// A rebuild waits for every old member, which may need the room or volume of a seed.
+    func giveRoomToMembers() -> [Proposal] {
+        guard record.reservedSeed?.count != nil, !isStandby, record.recovery?.phase != .building,
+            seen.runningStep == nil
+        else { return [] }
+        for member in members {
+            guard let absence = member.absence, absence.cause == .podCannotRun else { continue }
+            let phase: Plan.Phase = voters.hasQuorum ? .running : .recovering
+            return [.act(.keepOneSeed, because: "\(member.name): \(absence.message)", phase)]
+        }
+        return []
+    }
+
     /// Deletes the seeds of a restore that was withdrawn, or of a recovery that was canceled.
     func releaseSeed() -> [Proposal] {
         guard record.reservedSeed != nil, wantedRestore == nil,
