@@ -99,6 +99,14 @@ import Testing
         #expect(directory(evidence) == .intact)
     }
 
+    @Test func `a removal that was cut off after the trash blocks no recovery`() {
+        var trashed = claim
+        trashed["metadata", "labels", "etcd-operator.dev/trash"] = "true"
+        var evidence = launched(claim: trashed)
+        evidence.hasLeft = true
+        #expect(directory(evidence) == .gone && process(evidence) == ProcessState.none)
+    }
+
     @Test func `a trashed PVC explains a missing Pod`() throws {
         var trashed = claim
         trashed["metadata", "labels", "etcd-operator.dev/trash"] = "true"

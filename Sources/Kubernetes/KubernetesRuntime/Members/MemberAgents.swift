@@ -60,6 +60,8 @@ final class MemberAgents: Sendable {
         let member = record.member(name)
         evidence.id = member?.id?.description
         evidence.isLaunched = member?.launched ?? false
+        evidence.hasLeft =
+            member?.departure.map { $0.unlistedAt != nil || member?.id == nil } == true
         evidence.isHibernating = record.wantsNoPod(for: name)
         evidence.isPaused = record.accepted.spec.paused
         evidence.upkeepFailure = self[name].upkeepFailure

@@ -31,6 +31,8 @@ package struct MemberEvidence: Sendable {
 
     package var id: String?
     package var isLaunched = false
+    /// It is being removed, and is off the member list or was never on it.
+    package var hasLeft = false
     /// A user has listed it in the annotation `lost-members`.
     package var isDeclaredLost = false
     /// It is meant to have no Pod.
@@ -84,17 +86,23 @@ package struct MemberEvidence: Sendable {
 
     /// The agent is silent, the data is lost, and nothing shows that a process may run on it.
     var isFenced: Bool {
+        if isDiscarded { return true }
         guard report == nil, readError == nil, isLaunched else { return false }
         if isDeclaredLost { return true }
         guard hasNoVolume, let lastNode else { return false }
         return lastNode.isOutOfService || (pod == nil && lastNode.isReady)
     }
 
+    /// Its removal got as far as the trash, which takes only stopped members.
+    private var isDiscarded: Bool {
+        hasLeft && claim?.isTrashed == true && pod == nil && readError == nil
+    }
+
     /// A force-deleted Pod goes on running on a node that has just been cut off. That is harmless
     /// for a replacement, but a recovery must wait until the node would have turned NotReady.
     private var isProvenStopped: Bool {
         guard isFenced else { return false }
-        if isDeclaredLost || lastNode?.isOutOfService == true { return true }
+        if isDiscarded || isDeclaredLost || lastNode?.isOutOfService == true { return true }
         return fencedFor >= Self.nodeGracePeriod
     }
 
