@@ -108,6 +108,7 @@ extension EndToEndTests {
                 #expect(hashes.count == 3 && Set(hashes).count == 1)
                 let events = try await standby.operatorCommand("events", "quickstart").output
                 #expect(events.contains("StandbyPromoted") && !events.contains("LearnerAdded"))
+                #expect(!events.contains("MemberRestarted"))
                 await standby.stop()
             }
         }

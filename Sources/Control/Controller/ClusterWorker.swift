@@ -44,9 +44,9 @@ package actor ClusterWorker {
     var authObserver = AuthObserver()
     /// Nil if the runtime manages no users.
     var userState: UserState?
-    /// The first member of a rebuilt cluster, until it is started. Its record says `launched`
-    /// from the beginning, because it must never start with an empty data directory.
-    var unstartedSeed: String?
+    /// The first members of a rebuilt cluster, until each is started. Their records say `launched`
+    /// from the beginning, because they must never start with an empty data directory.
+    var unstartedSeeds: Set<String> = []
     private var consecutiveFailures = 0
     private var lastAuth: AuthObservation?
 

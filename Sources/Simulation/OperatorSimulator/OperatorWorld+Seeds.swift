@@ -13,7 +13,8 @@ extension OperatorWorld {
         guard doomedSeeds > 0, seed.name != seed.cluster.keys.max() else { return }
         doomedSeeds -= 1
         // A site gets one replacement an hour, which is long to simulate.
-        if stage.generator.chance(0.3) || site?.hasLostMember == true {
+        let hasReplaced = record?.departed.contains { $0.cause != .scaledDown } == true
+        if stage.generator.chance(0.3) || site.map({ $0.hasLostMember || hasReplaced }) == true {
             note(.fault, "building \(seed.name) fails")
             throw OperatorError(.process, "the tool was killed")
         }

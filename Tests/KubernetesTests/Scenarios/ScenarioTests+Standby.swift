@@ -111,10 +111,14 @@ extension ScenarioTests {
         ScenarioCluster.log(
             "kubernetes: lost the last \(lost.count) of \(written.count) writes: \(span)"
         )
+        ScenarioCluster.report("promotion to the end of the check", since: start)
         try await pollKubernetes("all members serve", within: .seconds(600)) {
             try await site.get(ScenarioCluster.object, "{.status.readyReplicas}") == "3"
         }
         ScenarioCluster.report("promotion to three members", since: start)
+        // Members that joined later would have other names.
+        let names = try await site.get(ScenarioCluster.object, "{.status.members[*].name}")
+        try #require(names == "quickstart-0 quickstart-1 quickstart-2")
     }
 }
 

@@ -112,7 +112,7 @@ extension ClusterWorker {
 
     private func startsNewMember(_ step: Step) -> Bool {
         guard case .start(let member, _) = step, let known = knownRecord else { return false }
-        return member == unstartedSeed || known.member(member)?.launched == false
+        return unstartedSeeds.contains(member) || known.member(member)?.launched == false
     }
 
     private func handleOutcome(
@@ -139,12 +139,12 @@ extension ClusterWorker {
         switch step {
         case .start(let member, _):
             if !isFirstStart { observer[member].restarts += 1 }
-            unstartedSeed = nil
+            unstartedSeeds.remove(member)
         case .restart(let member): observer[member].recordRestart()
         // The new configuration gets its own time before the member is replaced.
         case .reconfigure(let member, _): observer[member].resetTimers(at: clocks.monotonicNow())
         case .rebuild(.retireOld), .rebuild(.promoteStandby):
-            unstartedSeed = knownRecord?.members.first?.name
+            unstartedSeeds = Set(knownRecord?.members.map(\.name) ?? [])
         default: break
         }
         if step.isMutation { await reporter.journal(step, reason, change, result: "done") }

@@ -79,8 +79,14 @@ extension Site {
                 && stores.contains { $0.hasOrigin(of: timeline, asOf: time) }
             if !hasCaveat, saved != nil || isKnown { break }
         }
+        // A new standby cannot know of a promoted source that has not reached a store. It stays
+        // with the cluster that it found there, and says so.
+        let isSourceUnknown = source.timeline.map { own in
+            own.origin == .store && !stores.contains { $0.hasOrigin(of: own, asOf: createdAt) }
+        }
         // Until the source has saved a change since, a rival looks like its rightful successor.
-        for rival in world.sites where rival.isRival && !rival.spec.startsEmpty {
+        for rival in world.sites
+        where rival.isRival && (!rival.spec.startsEmpty || hasCaveat && isSourceUnknown == true) {
             guard let own = rival.timeline, own.line.contains(where: { $0.held(data) }) else {
                 continue
             }

@@ -34,6 +34,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// Since when each claim of the status has been untrue.
     var untrueSince: [String: Int] = [:]
     var hasLostMember = false
+    let createdAt: Int
     /// Its next restore or promotion is followed by the loss of all data.
     var isDoomed = false
     /// Until then, a full backup waits for its snapshot.
@@ -71,6 +72,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         self.spec = spec
         self.source = source
         self.world = world
+        createdAt = world.stage.now
         machine.site = self
         do throws(DiskError) {
             let key = String(repeating: "A", count: 43) + "="
