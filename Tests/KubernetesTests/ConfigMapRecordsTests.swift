@@ -189,6 +189,22 @@ final class RecordServer: APIServer {
         #expect(ready["observedGeneration"].intValue == 8)
     }
 
+    @Test func `the progress of a standby or a log does not delay a real change`() async throws {
+        let records = makeRecords()
+        await readSpec(resource(), records)
+        var status = ClusterStatus()
+        for revision in Int64(1)...40 {
+            status.standby = edited(StandbyStatus(source: "a")) { $0.revision = revision }
+            status.backup = edited(BackupStatus(store: "s")) {
+                $0.log = BackupStatus.Log(first: 1, revision: revision, time: nil, message: nil)
+            }
+            try await records.saveStatus(status, creating: true)
+        }
+        status.readyReplicas = 3
+        try await records.saveStatus(status, creating: true)
+        #expect(server.status["readyReplicas"].intValue == 3)
+    }
+
     @Test func `a change of only the revision is written late`() async throws {
         let records = makeRecords()
         await readSpec(resource(), records)

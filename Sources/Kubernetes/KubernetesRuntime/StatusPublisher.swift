@@ -204,6 +204,11 @@ final class StatusPublisher: Sendable {
         }
         result["members"] = .list(members)
         result["plan", "objects"] = .null
+        // Progress would use up the budget that the next change of a condition needs.
+        for key in ["revision", "time", "synced", "lagSeconds"] { result["standby", key] = .null }
+        for key in ["revision", "time"] { result["backup", "log", key] = .null }
+        result["backup", "recoverable", "to"] = .null
+        result["backup", "underWay"] = .null
         return result
     }
 
