@@ -62,7 +62,7 @@ struct Replay {
             let needed = Int64(content.count) + size
             try onDisk { () throws(DiskError) in
                 try disk.checkRoom(for: needed, to: "replay the delta log in", folder)
-                try disk.replace("\(folder)/\(name)", with: content)
+                try disk.replace("\(folder)/\(name)", with: content, isDurable: false)
             }
         }
         if let jump { try add(try jump.encoded(), as: DeltaObject.prefix(startingAt: 0)) }
