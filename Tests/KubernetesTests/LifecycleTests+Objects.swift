@@ -90,6 +90,15 @@ extension LifecycleTests {
         #expect(server.all(.claims).map { $0.name } == ["db-7-u1"])
     }
 
+    @Test func `a seed's PVC that could not be released goes to the trash later`() async {
+        for name in ["db-7", "db-8"] { server.put(.claims, claim(of: name)) }
+        var record = launchedRecord()
+        record.keepOneSeed(leaving: ["db-8"])
+        await makeRuntime(makeRecords()).maintain(record)
+        let trashed = server.all(.claims).filter { $0.labels["etcd-operator.dev/trash"] != nil }
+        #expect(trashed.map { $0.name } == ["db-8-u1"])
+    }
+
     @Test(arguments: [true, false], [true, false])
     func `upkeep replaces an outdated Pod only if its member cannot be started`(
         isUnusable: Bool,

@@ -169,8 +169,13 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     /// The members that have a Pod or an unbound PVC, whether or not the record names them.
     private func leftoverNames(of record: ClusterRecord) -> Set<String> {
         let pods = reader.cachedPods(of: record).filter { $0.isMemberPod && !$0.isTerminating }
-        let claims = reader.cachedClaims(of: record).filter { $0.isUnbound && !$0.isTerminating }
-        return Set(pods.map(\.name)).union(claims.compactMap(\.member))
+        var names = Set(pods.map(\.name))
+        for claim in reader.cachedClaims(of: record) where !claim.isTerminating {
+            guard let name = claim.member else { continue }
+            let isUnused = record.unusedSeeds?.contains(name) == true && !claim.isTrashed
+            if claim.isUnbound || isUnused { names.insert(name) }
+        }
+        return names
     }
 
     func objectState(of record: ClusterRecord) -> ObjectState {

@@ -68,9 +68,9 @@ extension ClusterRecord {
         )
     }
 
-    /// Whether the volume is a member's, or one that a recovery creates or retires.
+    /// Whether the volume is a member's, or one that a recovery creates, retires or gave up.
     private func accountsFor(_ name: String) -> Bool {
         if member(name) != nil || recovery?.retiring.contains(name) == true { return true }
-        return seedNames.contains(name)
+        return seedNames.contains(name) || unusedSeeds?.contains(name) == true
     }
 }

@@ -64,23 +64,20 @@ extension StepRun {
     func keepOneSeed() async throws(OperatorError) -> Outcome {
         let names = (record.isStandby ? [record.members[0].name] : []) + record.seedNames
         guard names.count > 1 else { return .unchanged }
-        var leftovers = ""
+        var undeleted: [String] = []
+        var outcome = names[0]
         for name in names.dropFirst() {
             do throws(OperatorError) {
                 if let busy = try await release([name]) { return busy }
             } catch {
-                // It holds only a copy, and the fault may be the very reason for this step.
-                leftovers += "; delete \(memberData.location(of: name)) by hand (\(error))"
+                // The fault may be the very reason for this step.
+                undeleted.append(name)
+                outcome +=
+                    "; \(memberData.location(of: name)) is left, and can be deleted (\(error))"
             }
         }
-        try await changeMembers { record in
-            if record.isStandby {
-                record.reservedSeed = nil
-            } else {
-                record.reservedSeed?.count = nil
-            }
-        }
-        return .changed(from: names.joined(separator: ", "), to: names[0] + leftovers)
+        try await changeMembers { [undeleted] in $0.keepOneSeed(leaving: undeleted) }
+        return .changed(from: names.joined(separator: ", "), to: outcome)
     }
 
     /// Nil once they are gone.

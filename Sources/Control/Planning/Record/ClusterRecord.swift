@@ -56,6 +56,8 @@ package struct ClusterRecord: Hashable, Sendable {
 
     /// Oldest first; nil if there are none.
     package var replaced: [ReplacedCluster]?
+    /// The last seeds that were given up but could not be deleted; nil if there are none.
+    package private(set) var unusedSeeds: [String]?
     /// Every restore ever started, oldest first; nil if there are none.
     package var restores: [RestoreRecord]?
     /// The data lost by the last recovery, or restore after a total loss; nil if there was none.
@@ -269,6 +271,15 @@ extension ClusterRecord {
 
     private static let departedKept = 64
 
+    /// Gives up all seeds but the first, or a standby's copies.
+    ///
+    /// - Parameter undeleted: Those whose data could not be deleted.
+    package mutating func keepOneSeed(leaving undeleted: [String]) {
+        if isStandby { reservedSeed = nil } else { reservedSeed?.count = nil }
+        if undeleted.isEmpty { return }
+        unusedSeeds = ((unusedSeeds ?? []) + undeleted).suffix(ClusterRecord.departedKept)
+    }
+
     package mutating func update(_ name: String, _ change: (inout Member) -> Void) {
         guard let index = members.firstIndex(where: { $0.name == name }) else { return }
         change(&members[index])
@@ -303,7 +314,7 @@ extension ClusterRecord: Codable {
         case phase, isStandby, recovery, reservedSeed
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
-        case formerRestarts
+        case formerRestarts, unusedSeeds
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers
         case unmanagedVoters = "strangers"
@@ -340,6 +351,7 @@ extension ClusterRecord: Codable {
         unmanagedVoters = try fields.optional(.unmanagedVoters)
         users = try fields.optional(.users)
         replaced = try fields.optional(.replaced)
+        unusedSeeds = try fields.optional(.unusedSeeds)
         restores = try fields.optional(.restores)
         predecessors = try fields.optional(.predecessors)
         origins = try fields.optional(.origins)
@@ -380,6 +392,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(users, forKey: .users)
         try fields.encodeIfPresent(adoption, forKey: .adoption)
         try fields.encodeIfPresent(replaced, forKey: .replaced)
+        try fields.encodeIfPresent(unusedSeeds, forKey: .unusedSeeds)
         try fields.encodeIfPresent(restores, forKey: .restores)
         try fields.encodeIfPresent(lastDataLoss, forKey: .lastDataLoss)
         try fields.encodeIfPresent(predecessors, forKey: .predecessors)

@@ -112,10 +112,13 @@ extension ObjectState {
             if pod.isTerminating || pod.isServingVoter { return [] }
             return [ObjectAction(.deletePod(pod), for: name, because: why)]
         }
-        guard let claim = members[name]?.claim, claim.isUnbound, !claim.isTerminating else {
-            return []
+        guard let claim = members[name]?.claim, !claim.isTerminating else { return [] }
+        if claim.isUnbound {
+            let why = "\(why), and it has no data"
+            return [ObjectAction(.deleteClaim(claim), for: name, because: why)]
         }
-        return [ObjectAction(.deleteClaim(claim), for: name, because: "\(why), and it has no data")]
+        guard record.unusedSeeds?.contains(name) == true, !claim.isTrashed else { return [] }
+        return [ObjectAction(.trashClaim(claim, at: now), for: name, because: "it was never used")]
     }
 
     private func maintain(_ tenant: Tenant) -> [ObjectAction] {
