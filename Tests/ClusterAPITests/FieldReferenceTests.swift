@@ -14,7 +14,8 @@ import Testing
             ["## EtcdUser"], fields(of: UserResource.schema),
             ["### EtcdUser status"], status(of: UserResource.schema),
         ]
-        try expectReference(section: "fields", toBe: Array(sections.joined(separator: [""])))
+        let lines = Array(sections.joined(separator: [""]))
+        try expectReference(in: "Fields.md", section: "fields", toBe: lines)
     }
 
     private func fields<Kind>(of schema: Schema<Kind>) -> [String] {

@@ -22,7 +22,7 @@ import Testing
 
     @Test func `the reference has the help of every command`() async throws {
         let lines = try await help(of: "\(builtPrograms())/etcd-operator")
-        try expectReference(section: "commands", toBe: lines)
+        try expectReference(in: "Commands.md", section: "commands", toBe: lines)
     }
 
     @Test func `the reference has the help of the kubectl plugin`() async throws {
@@ -33,7 +33,7 @@ import Testing
             atPath: plugin,
             withDestinationPath: "\(builtPrograms())/etcd-operator"
         )
-        try expectReference(section: "plugin", toBe: try await help(of: plugin))
+        try expectReference(in: "Commands.md", section: "plugin", toBe: try await help(of: plugin))
     }
 
     private func help(of program: String) async throws -> [String] {

@@ -1,13 +1,14 @@
 import Foundation
 package import Testing
 
-/// Checks a generated section of Reference.md, or rewrites it if `UPDATE_TESTDATA` is set.
+/// Checks a generated section of a manual page, or rewrites it if `UPDATE_TESTDATA` is set.
 package func expectReference(
+    in file: String,
     section: String,
     toBe lines: [String],
     sourceLocation: SourceLocation = #_sourceLocation
 ) throws {
-    let path = "\(repositoryRoot())/Sources/Docs.docc/Reference.md"
+    let path = "\(repositoryRoot())/Sources/Docs.docc/\(file)"
     var page = String(decoding: try readFile(path), as: UTF8.self).components(separatedBy: "\n")
     let begin = try #require(page.firstIndex(of: "<!-- begin generated \(section) -->"))
     let end = try #require(page[begin...].firstIndex(of: "<!-- end generated \(section) -->"))
