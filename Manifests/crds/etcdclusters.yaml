@@ -155,7 +155,7 @@ spec:
                     maximum: 70368744177664
                     pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
                     maxLength: 32
-                    description: Size of each member's PersistentVolumeClaim. Raising it expands existing volumes if their StorageClass allows that; they never shrink. If unset, volumes start at 4Gi, or at maxSize if that is less, and grow. In a cluster from release 0.1, they have four times the quota. Kubernetes only.
+                    description: Size of each member's PersistentVolumeClaim. Raising it expands existing volumes if their StorageClass allows that; they never shrink. If unset, volumes start at 4Gi, or at maxSize if that is less, and grow. Kubernetes only.
                     x-kubernetes-validations:
                     - rule: type(self) == int || (quantity(self).compareTo(quantity('64Mi')) >= 0 && quantity(self).compareTo(quantity('64Ti')) <= 0)
                       message: must be a number of bytes from 64Mi to 64Ti, such as 8Gi, 1.5Mi or 500M
@@ -801,7 +801,7 @@ spec:
                   resources:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
-                    description: CPU and memory requests and limits of the member container. By default it requests 100m and 128Mi, without limits; in a cluster from release 0.1, nothing.
+                    description: CPU and memory requests and limits of the member container. By default it requests 100m and 128Mi, without limits.
                   nodeSelector:
                     type: object
                     maxProperties: 64
@@ -936,7 +936,7 @@ spec:
                   resources:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
-                    description: CPU and memory requests and limits of the work Pod. By default it requests 50m and 64Mi, and has the members' limits; in a cluster from release 0.1, it has the members' resources.
+                    description: CPU and memory requests and limits of the work Pod. By default it requests 50m and 64Mi, and has the members' limits.
                   nodeSelector:
                     type: object
                     maxProperties: 64

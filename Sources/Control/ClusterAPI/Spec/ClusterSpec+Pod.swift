@@ -91,7 +91,7 @@ extension EtcdCluster {
             "spec.pod.resources",
             \.spec.pod.resources,
             "CPU and memory requests and limits of the member container. By default it requests "
-                + "100m and 128Mi, without limits; in a cluster from release 0.1, nothing."
+                + "100m and 128Mi, without limits."
         ),
         .dictionary(
             "spec.pod.nodeSelector",

@@ -62,8 +62,7 @@ extension EtcdCluster {
             "spec.workPod.resources",
             \.spec.workPod.resources,
             "CPU and memory requests and limits of the work Pod. By default it requests 50m and "
-                + "64Mi, and has the members' limits; in a cluster from release 0.1, it has the "
-                + "members' resources."
+                + "64Mi, and has the members' limits."
         ),
         .dictionary(
             "spec.workPod.nodeSelector",

@@ -14,8 +14,7 @@ extension EtcdCluster {
             in: volumeSizes,
             "Size of each member's PersistentVolumeClaim. Raising it expands existing volumes if "
                 + "their StorageClass allows that; they never shrink. If unset, volumes start at "
-                + "4Gi, or at maxSize if that is less, and grow. In a cluster from release 0.1, "
-                + "they have four times the quota. Kubernetes only."
+                + "4Gi, or at maxSize if that is less, and grow. Kubernetes only."
         ),
         .quantity(
             "spec.storage.maxSize",
