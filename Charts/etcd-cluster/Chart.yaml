@@ -3,7 +3,7 @@ name: etcd-cluster
 description: One etcd cluster with backups and monitoring, run by an installed etcd-operator.
 type: application
 # .ci/generate-manifests writes both versions.
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 kubeVersion: ">=1.29.0-0"
 keywords: [etcd]

@@ -204,7 +204,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "etcd-operator:0.2.0"
+          image: "etcd-operator:0.3.0"
           imagePullPolicy: IfNotPresent
           args:
             - controller
@@ -214,7 +214,7 @@ spec:
             - --metrics-address=[$(POD_IP)]:9379
           env:
             - name: MEMBER_IMAGE
-              value: "etcd-operator:0.2.0"
+              value: "etcd-operator:0.3.0"
             - name: POD_NAME
               valueFrom:
                 fieldRef:

@@ -4,7 +4,7 @@ import ClusterAPI
 
 struct Version: ParsableCommand {
     /// `.ci/generate-manifests` copies it into the chart.
-    static let current = "0.2.0"
+    static let current = "0.3.0"
 
     static let configuration = CommandConfiguration(
         commandName: "version",
