@@ -3,7 +3,7 @@
 #   docker build -f Manifests/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t NAME:TAG .
 #
 # The arguments VERSION, SOURCE and CREATED only fill in labels. .ci/build-image passes them too.
-FROM docker.io/library/swift:6.3-bookworm AS build
+FROM docker.io/library/swift:6.3.1-bookworm AS build
 WORKDIR /src
 COPY .ci/setup .ci/
 # The image's libraries come from this stage, so it needs Debian's latest security fixes.

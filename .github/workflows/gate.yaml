@@ -11,6 +11,11 @@ on:
 permissions:
   contents: read
 
+env:
+  # Debian unstable with etcd 3.5.30, so that a new upload cannot fail a good commit. The nightly run
+  # takes the current package.
+  DEBIAN_SNAPSHOT: 20261030T120000Z
+
 # Only a pull request's newer commit cancels a run.
 concurrency:
   group: gate-${{ github.event.pull_request.number || github.run_id }}
@@ -36,7 +41,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      image: swift:6.3-bookworm
+      image: swift:6.3.1-bookworm
       # Members outlive the operator, so an init process must reap them. Tests create namespaces.
       options: --init --privileged
     steps:

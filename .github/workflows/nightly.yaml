@@ -52,7 +52,7 @@ jobs:
         part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-24.04
     container:
-      image: swift:6.3-bookworm
+      image: swift:6.3.1-bookworm
       # Members outlive the operator, so an init process must reap them. Tests create namespaces.
       options: --init --privileged
     steps:

@@ -53,7 +53,7 @@ jobs:
     timeout-minutes: 120
     # Debian 12 sets the oldest glibc that the packages run on.
     container:
-      image: swift:6.3-bookworm
+      image: swift:6.3.1-bookworm
       options: --init
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1

@@ -1,5 +1,5 @@
 name: Prepare the Swift container
-description: Adds what the scripts in .ci expect and the image swift:6.3-bookworm lacks.
+description: Adds what the scripts in .ci expect and the image swift:6.3.1-bookworm lacks.
 runs:
   using: composite
   steps:
