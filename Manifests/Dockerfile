@@ -8,7 +8,7 @@ WORKDIR /src
 COPY .ci/setup .ci/
 # The image's libraries come from this stage, so it needs Debian's latest security fixes.
 RUN export DEBIAN_FRONTEND=noninteractive && apt-get -qq update && apt-get -qq upgrade \
-    && apt-get -qq install --no-install-recommends ca-certificates tzdata && .ci/setup
+    && apt-get -qq install --no-install-recommends ca-certificates jq tzdata && .ci/setup
 COPY .ci/build .ci/
 COPY Package.swift ./
 COPY Sources Sources
@@ -16,7 +16,7 @@ COPY Sources Sources
 COPY Tests Tests
 ARG COMMIT
 RUN BUILD_COMMIT=$COMMIT .ci/build
-COPY .ci/image .ci/copy-executable.c .ci/
+COPY .ci/components .ci/image .ci/copy-executable.c .ci/
 COPY LICENSE ./
 COPY Manifests/debian/copyright Manifests/debian/
 RUN .ci/image --root /image
