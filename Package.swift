@@ -5,7 +5,8 @@ import PackageDescription
 let settings: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .strictMemorySafety(),
-    .treatAllWarnings(as: .error),
+    // The C libraries of other systems differ in what needs `unsafe`.
+    .treatAllWarnings(as: .error, .when(platforms: [.linux])),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),
     .enableUpcomingFeature("MemberImportVisibility"),
@@ -26,6 +27,8 @@ let heaps: Target.Dependency = .product(name: "HeapModule", package: "swift-coll
 // SwiftNIO links these two, so they are pinned too. SwiftPM warns unless a target names them.
 let atomics: Target.Dependency = .product(name: "Atomics", package: "swift-atomics")
 let deques: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
+// SwiftNIO only resolves this one, so a test target names it.
+let system: Target.Dependency = .product(name: "SystemPackage", package: "swift-system")
 
 /// The executables.
 let programs: [Target] = [
@@ -34,18 +37,39 @@ let programs: [Target] = [
     .executableTarget(
         name: "etcd-operator",
         dependencies: [
-            "AdoptionPlan", "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs",
-            "BuildCommit",
-            "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "EtcdAdmin",
-            "EtcdClient", "EtcdProto", "KubernetesAPI", "KubernetesRuntime", "Machine",
+            "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs", "BuildCommit",
+            "ClusterAPI", "Controller", "Credentials", "DiskIO", "EtcdAdmin", "KubectlPlugin",
+            "KubernetesAPI", "KubernetesHTTP", "KubernetesRuntime", "Libc", "Machine",
             "MachineOperator", "MachinePorts", "OperatorMetrics", "Planning", "StateFiles",
-            "StatusPage", "SystemClock", "TLS", "YAML", logging, arguments, nioPosix,
+            "SystemClock", "Verbs", "YAML", logging, arguments,
         ]
     ),
+    .executableTarget(name: "kubectl-etcd_operator", dependencies: ["KubectlPlugin"]),
     .plugin(name: "RecordCommit", capability: .buildTool()),
     .executableTarget(
         name: "simulate",
         dependencies: ["Simulator", "SeededRandom", "Raft", "SimulationKit", arguments]
+    ),
+]
+
+/// The verbs that both command lines have, and the kubectl plugin. They build on macOS too.
+let commandLine: [Target] = [
+    .target(
+        name: "KubectlPlugin",
+        dependencies: [
+            "AdoptionPlan", "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO",
+            "Essentials", "EtcdAdmin", "EtcdClient", "KubernetesAPI", "KubernetesModel", "Libc",
+            "Planning", "StateFiles", "StatusPage", "SystemClock", "TLS", "Verbs", arguments,
+            nioPosix,
+        ]
+    ),
+    .target(
+        name: "Verbs",
+        dependencies: [
+            "ClusterAPI", "Controller", "DiskIO", "Essentials", "EtcdAdmin", "EtcdClient",
+            "EtcdProto", "Libc", "PlainText", "Planning", "SystemClock", "YAML", arguments,
+            nioPosix,
+        ]
     ),
 ]
 
@@ -55,7 +79,7 @@ let store: [Target] = [
         name: "Keyspace",
         dependencies: ["Checksum", "EtcdProto", "PlainText", "ProtobufWire", heaps, protobuf]
     ),
-    .target(name: "LMDBStore", dependencies: ["CLinux", "CLMDB", "Keyspace", "Storage"]),
+    .target(name: "LMDBStore", dependencies: ["CLMDB", "CWriteback", "Keyspace", "Storage"]),
     .target(
         name: "Member",
         dependencies: [
@@ -91,13 +115,16 @@ let control: [Target] = [
     .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
     .target(
         name: "Credentials",
-        dependencies: ["ClusterAPI", "Controller", "Cryptography", "PKI", "PlainText", "Planning"]
+        dependencies: [
+            "ClusterAPI", "Controller", "Cryptography", "Essentials", "PKI", "PlainText",
+            "Planning",
+        ]
     ),
     .target(
         name: "EtcdAdmin",
         dependencies: [
-            "ClusterAPI", "Controller", "EtcdClient", "EtcdProto", "GRPC", "PlainText", "Planning",
-            "TLS", nioCore, nioPosix,
+            "ClusterAPI", "Controller", "Essentials", "EtcdClient", "EtcdProto", "GRPC", "Libc",
+            "PlainText", "Planning", "TLS", nioCore, nioPosix,
         ]
     ),
     .target(
@@ -108,8 +135,14 @@ let control: [Target] = [
         ]
     ),
     .target(name: "Planning", dependencies: ["ClusterAPI", "Cryptography"]),
-    .target(name: "SystemClock", dependencies: ["ClusterAPI", "Controller", "DiskIO"]),
-    .target(name: "StateFiles", dependencies: ["Checksum", "Controller", "DiskIO", "Planning"]),
+    .target(
+        name: "SystemClock",
+        dependencies: ["ClusterAPI", "Controller", "DiskIO", "Essentials", "Libc"]
+    ),
+    .target(
+        name: "StateFiles",
+        dependencies: ["Checksum", "Controller", "DiskIO", "Essentials", "Planning"]
+    ),
     .target(name: "StatusPage", dependencies: ["ClusterAPI"]),
 ]
 
@@ -126,8 +159,8 @@ let backups: [Target] = [
         name: "BackupJobs",
         dependencies: [
             "Backup", "CLinux", "ClusterAPI", "Controller", "Cryptography", "DiskIO", "EtcdAdmin",
-            "EtcdClient", "EtcdProto", "Machine", "PlainText", "Planning", "StateFiles", "Storage",
-            "SystemClock", nioCore, nioPosix, protobuf,
+            "EtcdClient", "EtcdProto", "Libc", "Machine", "PlainText", "Planning", "StateFiles",
+            "Storage", "SystemClock", nioCore, nioPosix, protobuf,
         ]
     ),
 ]
@@ -138,8 +171,8 @@ let local: [Target] = [
         name: "Machine",
         dependencies: [
             "CLinux", "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO",
-            "EtcdAdmin", "EtcdClient", "PKI", "PlainText", "Planning", "StateFiles", "Storage",
-            "SystemClock", "TLS", nioCore, nioPosix,
+            "EtcdAdmin", "EtcdClient", "Libc", "PKI", "PlainText", "Planning", "StateFiles",
+            "Storage", "SystemClock", "TLS", nioCore, nioPosix,
         ]
     ),
     .target(
@@ -153,8 +186,9 @@ let local: [Target] = [
         name: "MachineOperator",
         dependencies: [
             "BackupJobs", "CLinux", "Checksum", "ClusterAPI", "Controller", "Credentials", "DiskIO",
-            "EtcdAdmin", "EtcdClient", "Machine", "MachinePorts", "OperatorMetrics", "Planning",
-            "StateFiles", "StatusPage", "SystemClock", "YAML", nioCore, nioPosix, logging,
+            "EtcdAdmin", "EtcdClient", "Libc", "Machine", "MachinePorts", "OperatorMetrics",
+            "Planning", "StateFiles", "StatusPage", "SystemClock", "YAML", nioCore, nioPosix,
+            logging,
         ]
     ),
 ]
@@ -170,13 +204,19 @@ let kubernetes: [Target] = [
             nioCore, nioPosix, logging,
         ]
     ),
-    .target(name: "KubernetesAPI", dependencies: ["HTTPClient", "ClusterAPI", logging]),
+    .target(name: "KubernetesAPI", dependencies: ["ClusterAPI", "Essentials", logging]),
+    .target(name: "KubernetesHTTP", dependencies: ["HTTPClient", "KubernetesAPI", logging]),
+    .target(
+        name: "KubernetesModel",
+        dependencies: ["ClusterAPI", "Controller", "KubernetesAPI", "Planning", "StateFiles"]
+    ),
     .target(
         name: "KubernetesRuntime",
         dependencies: [
             "AgentProtocol", "ClusterAPI", "Controller", "Credentials", "Cryptography", "EtcdAdmin",
-            "EtcdClient", "KubernetesAPI", "OperatorMetrics", "PKI", "PlainText", "Planning",
-            "StateFiles", "StatusPage", "SystemClock", "TLS", nioPosix, logging,
+            "EtcdClient", "KubernetesAPI", "KubernetesHTTP", "KubernetesModel", "OperatorMetrics",
+            "PKI", "PlainText", "Planning", "StateFiles", "StatusPage", "SystemClock", "TLS",
+            nioPosix, logging,
         ]
     ),
     .target(
@@ -189,8 +229,8 @@ let kubernetes: [Target] = [
     .target(
         name: "AdoptionPlan",
         dependencies: [
-            "CZlib", "ClusterAPI", "Controller", "KubernetesAPI", "KubernetesRuntime", "PKI",
-            "Planning", "YAML",
+            "CZlib", "ClusterAPI", "Controller", "Essentials", "KubernetesAPI", "KubernetesModel",
+            "PKI", "Planning", "YAML",
         ]
     ),
     .target(name: "AgentServer", dependencies: ["TLS", nioCore, nioPosix, nioHTTP1]),
@@ -200,22 +240,26 @@ let kubernetes: [Target] = [
 let libraries: [Target] = [
     .target(name: "Checksum", dependencies: ["CChecksum"]),
     .target(name: "Cryptography", dependencies: ["CCryptography"]),
-    .target(name: "DiskIO", dependencies: ["CLinux"]),
+    .target(name: "DiskIO", dependencies: ["CWriteback", "Libc"]),
+    .target(name: "Essentials"),
     .target(
         name: "EtcdClient",
-        dependencies: ["GRPC", "EtcdProto", "TLS", protobuf, nioCore]
+        dependencies: ["Essentials", "EtcdProto", "GRPC", "TLS", protobuf, nioCore]
     ),
     .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
     .target(
         name: "GRPC",
-        dependencies: ["CNGHTTP2", "CZlib", "Prometheus", "TLS", nioCore, nioPosix]
+        dependencies: [
+            "CNGHTTP2", "CZlib", "Essentials", "Libc", "Prometheus", "TLS", nioCore, nioPosix,
+        ]
     ),
-    .target(name: "HTTPClient", dependencies: ["CLibCurl"]),
+    .target(name: "HTTPClient", dependencies: ["CLibCurl", "PlainText"]),
+    .target(name: "Libc"),
     .target(name: "PKI", dependencies: ["CTLS"]),
     .target(name: "PlainText"),
     .target(name: "Prometheus"),
     .target(name: "ProtobufWire"),
-    .target(name: "TLS", dependencies: ["CTLS", nioCore, atomics, deques]),
+    .target(name: "TLS", dependencies: ["CTLS", "Libc", nioCore, atomics, deques]),
     .target(name: "YAML", dependencies: ["CLibYAML"]),
 ]
 
@@ -243,6 +287,7 @@ let cTargets: [Target] = [
         providers: [.apt(["libnghttp2-dev"])]
     ),
     .target(name: "CTLS", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
+    .target(name: "CWriteback"),
     .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
 ]
@@ -288,7 +333,7 @@ let simulation: [Target] = [
 
 let tests: [Target] = [
     .target(name: "TestKit", dependencies: ["SeededRandom"], path: "Tests/TestKit"),
-    .testTarget(name: "TidyTests", dependencies: ["TestKit"]),
+    .testTarget(name: "TidyTests", dependencies: ["TestKit", system]),
     .target(
         name: "RaftProto",
         dependencies: [protobuf],
@@ -361,21 +406,20 @@ let tests: [Target] = [
         name: "OperatorTests",
         dependencies: [
             "Backup", "BackupJobs", "CLinux", "Checksum", "ClusterAPI", "Controller", "Credentials",
-            "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "Machine", "MachineOperator",
-            "MachinePorts", "OperatorMetrics", "PKI", "Planning", "Raft", "StateFiles",
-            "StatusPage", "Storage", "StorageDoubles", "SystemClock", "TestKit", "YAML", nioCore,
-            nioPosix, protobuf, logging,
+            "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "Libc", "Machine",
+            "MachineOperator", "MachinePorts", "OperatorMetrics", "PKI", "Planning", "Raft",
+            "StateFiles", "StatusPage", "Storage", "StorageDoubles", "SystemClock", "TestKit",
+            "YAML", nioCore, nioPosix, protobuf, logging,
         ]
     ),
     .testTarget(
         name: "KubernetesTests",
         dependencies: [
             "AdoptionPlan", "Agent", "AgentProtocol", "AgentServer", "ClusterAPI", "Controller",
-            "Credentials",
-            "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient", "KubernetesAPI",
-            "KubernetesRuntime", "Machine", "OperatorMetrics", "PKI", "Planning", "StateFiles",
-            "StorageDoubles", "SystemClock", "TLS", "TestKit", nioCore, nioPosix, nioHTTP1,
-            protobuf, logging,
+            "Credentials", "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient",
+            "KubernetesAPI", "KubernetesHTTP", "KubernetesModel", "KubernetesRuntime", "Machine",
+            "OperatorMetrics", "PKI", "Planning", "StateFiles", "StorageDoubles", "SystemClock",
+            "TLS", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf, logging,
         ],
         exclude: ["Testdata"]
     ),
@@ -391,7 +435,7 @@ let tests: [Target] = [
         name: "EndToEndTests",
         dependencies: [
             "DiskIO", "EtcdClient", "EtcdProto", "Keyspace", "Member", "PKI", "TLS", "TestKit",
-            "etcd-member", "etcd-operator", nioCore, nioPosix, protobuf,
+            "etcd-member", "etcd-operator", "kubectl-etcd_operator", nioCore, nioPosix, protobuf,
         ],
         exclude: ["Testdata"]
     ),
@@ -400,6 +444,7 @@ let tests: [Target] = [
 /// The folders of Sources. `LayerTests` has the rules for dependencies between them.
 let folders: KeyValuePairs<String, [Target]> = [
     "Programs": programs,
+    "CommandLine": commandLine,
     "Store": store,
     "Control": control,
     "Backups": backups,
@@ -415,9 +460,12 @@ for (folder, targets) in folders {
 
 let package = Package(
     name: "etcd-operator",
+    // Only the plugin builds there.
+    platforms: [.macOS(.v26)],
     products: [
         .executable(name: "etcd-operator", targets: ["etcd-operator"]),
         .executable(name: "etcd-member", targets: ["etcd-member"]),
+        .executable(name: "kubectl-etcd_operator", targets: ["kubectl-etcd_operator"]),
         .executable(name: "simulate", targets: ["simulate"]),
     ],
     dependencies: [
@@ -427,6 +475,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0", traits: []),
+        .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
     ],
     targets: folders.flatMap(\.value) + tests
 )
@@ -447,7 +496,8 @@ for target in package.targets where requestPath.contains(target.name) {
 for target in control + backups + local + kubernetes {
     target.swiftSettings = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
 }
-for target in package.targets where ["etcd-operator", "AdoptionPlan"].contains(target.name) {
+let commands: Set = ["AdoptionPlan", "KubectlPlugin", "Verbs", "etcd-operator"]
+for target in package.targets where commands.contains(target.name) {
     target.swiftSettings = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 }
 

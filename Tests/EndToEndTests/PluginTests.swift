@@ -35,7 +35,7 @@ import Testing
 
     private static func install(in folder: String) throws {
         let files = FileManager.default
-        let program = "\(builtPrograms())/etcd-operator"
+        let program = "\(builtPrograms())/kubectl-etcd_operator"
         try files.createSymbolicLink(
             atPath: "\(folder)/kubectl-etcd_operator",
             withDestinationPath: program

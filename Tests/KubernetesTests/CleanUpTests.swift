@@ -3,6 +3,7 @@ import ClusterAPI
 import Controller
 import FoundationEssentials
 import KubernetesAPI
+import KubernetesModel
 import KubernetesRuntime
 import Planning
 import Testing

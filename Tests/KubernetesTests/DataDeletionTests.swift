@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesHTTP
 import KubernetesRuntime
 import Planning
 import Synchronization

@@ -3,6 +3,7 @@ import AgentProtocol
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesModel
 import KubernetesRuntime
 import Planning
 import Testing

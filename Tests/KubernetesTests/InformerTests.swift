@@ -1,4 +1,5 @@
 import KubernetesAPI
+import KubernetesHTTP
 import Logging
 import Synchronization
 import TestKit

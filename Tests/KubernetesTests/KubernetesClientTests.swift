@@ -1,4 +1,5 @@
 import KubernetesAPI
+import KubernetesHTTP
 import Testing
 
 @Suite struct KubernetesClientTests {

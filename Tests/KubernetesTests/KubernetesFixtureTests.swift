@@ -2,6 +2,7 @@ import AgentProtocol
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesModel
 import KubernetesRuntime
 import Logging
 import Planning

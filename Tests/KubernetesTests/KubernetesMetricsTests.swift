@@ -1,6 +1,7 @@
 import ClusterAPI
 import HTTPClient
 import KubernetesAPI
+import KubernetesHTTP
 import KubernetesRuntime
 import Logging
 import OperatorMetrics

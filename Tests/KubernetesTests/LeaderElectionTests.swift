@@ -1,5 +1,6 @@
 import ClusterAPI
 import KubernetesAPI
+import KubernetesHTTP
 import Logging
 import Testing
 

@@ -1,4 +1,5 @@
 import KubernetesAPI
+import KubernetesHTTP
 import Synchronization
 import TestKit
 import Testing

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import KubernetesAPI
+import KubernetesHTTP
 import NIOCore
 import NIOHTTP1
 import NIOPosix

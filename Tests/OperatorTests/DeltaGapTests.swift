@@ -98,7 +98,7 @@ import Testing
 
         func verify(_ moment: String = "latest") throws {
             let past = try PastSnapshot(
-                at: PastSnapshot.Moment(moment),
+                at: PointInTime(moment),
                 of: Sample.name,
                 spec,
                 uid: "u0",

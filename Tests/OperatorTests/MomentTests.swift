@@ -5,7 +5,7 @@ import Testing
 
 /// How people name a moment of a cluster's.
 @Suite struct MomentTests {
-    private typealias Moment = PastSnapshot.Moment
+    private typealias Moment = PointInTime
 
     @Test func `a moment is a time, a revision, or a backup`() {
         #expect(Moment("1200").wanted.revision == 1200)

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Libc
 import Machine
 import MachineOperator
 import Planning

@@ -12,8 +12,10 @@ import Testing
         "Local": ["Control", "Backups", "Libraries", "C", "Storage"],
         "Kubernetes": ["Control", "Libraries", "C", "BackupJobs", "Machine", "MachinePorts"],
         "Simulation": ["Store", "Control", "Backups", "Local", "Kubernetes", "Libraries"],
+        "CommandLine": ["Control", "Kubernetes", "Libraries"],
         "Programs": [
-            "Store", "Control", "Backups", "Local", "Kubernetes", "Libraries", "Simulation",
+            "CommandLine", "Store", "Control", "Backups", "Local", "Kubernetes", "Libraries",
+            "Simulation",
         ],
     ]
 
@@ -21,6 +23,10 @@ import Testing
     static let unreachable: [(target: String, names: Set<String>)] = [
         ("etcd-member", ["Control", "Backups", "Local", "Kubernetes", "Simulation"]),
         ("etcd-operator", ["Member", "Server", "Keyspace", "Simulation"]),
+        (
+            "kubectl-etcd_operator",
+            ["Backups", "Local", "Store", "KubernetesRuntime", "HTTPClient"]
+        ),
         ("KubernetesRuntime", ["Agent", "Local", "Store"]),
         ("Agent", ["MachineOperator", "KubernetesRuntime", "KubernetesAPI"]),
         ("Backup", ["Local", "Store"]),
@@ -70,7 +76,7 @@ import Testing
 
     @Test func `the controller uses no system call or process ID`() throws {
         for file in try SourceTree.swift(of: "Controller") {
-            #expect(!file.imports.contains("Glibc"), "\(file.path)")
+            #expect(Set(file.imports).isDisjoint(with: ["Glibc", "Libc"]), "\(file.path)")
             for (number, line) in file.lines.enumerated() where line.contains("processID") {
                 Issue.record("\(file.path):\(number + 1): \(line)")
             }
@@ -81,10 +87,35 @@ import Testing
     @Test(arguments: ["etcd-operator", "etcd-member"])
     func `a shipped program uses only FoundationEssentials`(program: String) throws {
         let targets = manifest.closure(of: program).union([program])
-        for target in targets where folders[target] != "C" && target != "EtcdProto" {
+        for target in targets.subtracting(["EtcdProto", "Essentials"]) where folders[target] != "C"
+        {
             for file in try SourceTree.swift(of: target) {
                 let modules = file.imports.filter { $0.hasPrefix("Foundation") }
                 #expect(modules.allSatisfy { $0 == "FoundationEssentials" }, "\(file.path)")
+            }
+        }
+    }
+
+    /// Libc and Essentials choose between the modules of Linux and macOS.
+    @Test func `the plugin imports nothing that only Linux has`() throws {
+        let portable: Set = [
+            "ArgumentParser", "Dispatch", "Logging", "NIOCore", "NIOPosix", "SwiftProtobuf",
+            "Synchronization",
+        ]
+        let targets = manifest.closure(of: "kubectl-etcd_operator")
+        #expect(targets.contains("Verbs") && !targets.contains("CLinux"))
+        for target in targets.subtracting(["EtcdProto", "Libc", "Essentials"]) {
+            guard folders[target] == "C" else {
+                for file in try SourceTree.swift(of: target) {
+                    let foreign = Set(file.imports).subtracting(targets).subtracting(portable)
+                    #expect(foreign.isEmpty, "\(file.path)")
+                }
+                continue
+            }
+            for file in try SourceTree.files(in: "Sources/C/\(target)", endingIn: "") {
+                let text = file.lines.joined(separator: "\n")
+                let needsLinux = text.contains(/<(linux\/|asm\/|sys\/(auxv|epoll|eventfd|prctl))/)
+                #expect(!needsLinux || text.contains("__linux__"), "\(file.path)")
             }
         }
     }

@@ -21,7 +21,7 @@ import Testing
         target: String
     ) throws {
         let banned = [
-            "Foundation", "Dispatch", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging",
+            "Essentials", "Foundation", "Dispatch", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging",
             "Synchronization",
         ]
         for file in try SourceTree.swift(of: target) {
@@ -33,7 +33,10 @@ import Testing
     func `a simulated world imports nothing that waits, tells time or draws numbers`(
         target: String
     ) throws {
-        let banned = ["Foundation", "Dispatch", "Glibc", "NIOCore", "NIOPosix", "Synchronization"]
+        let banned = [
+            "Essentials", "Foundation", "Dispatch", "Glibc", "Libc", "NIOCore", "NIOPosix",
+            "Synchronization",
+        ]
         for file in try SourceTree.swift(of: target) {
             #expect(file.imports.filter(banned.contains).isEmpty, "\(file.path)")
         }

@@ -7,10 +7,10 @@ package enum ClusterSnapshot {
     /// `now`, or a moment that is past.
     package enum Moment: Hashable, Sendable {
         case now
-        case past(PastSnapshot.Moment)
+        case past(PointInTime)
 
         package init(_ text: String) {
-            self = text == "now" ? .now : .past(PastSnapshot.Moment(text))
+            self = text == "now" ? .now : .past(PointInTime(text))
         }
     }
 

@@ -51,7 +51,7 @@ package struct DrillJob: Sendable {
     ///
     /// - Parameter moment: Nil: the newest, and any other that can be gone back to.
     package func run(
-        at moment: PastSnapshot.Moment?
+        at moment: PointInTime?
     ) async throws(OperatorError) -> RestoreDrill.Outcome {
         try checkOwner(of: cluster.path, on: cluster.disk)
         let lock = try place.hold("a restore drill of \(cluster.name) is already in progress")
@@ -118,7 +118,7 @@ package struct DrillJob: Sendable {
     }
 
     private func pasts(
-        _ moment: PastSnapshot.Moment?
+        _ moment: PointInTime?
     ) throws(OperatorError) -> [PastSnapshot] {
         tell("listing restore points")
         let spec = record.accepted.spec.backup
@@ -126,7 +126,7 @@ package struct DrillJob: Sendable {
         let uploaded = cluster.lastUpload(to: spec)
         let contents = try storing { () throws(StoreError) in try series.contents() }
         let moments =
-            moment.map { [$0] } ?? [PastSnapshot.Moment("latest")]
+            moment.map { [$0] } ?? [PointInTime("latest")]
             + [contents.randomMoment(of: record.uid)].compactMap(\.self)
         let pasts = try moments.map { moment throws(OperatorError) in
             try PastSnapshot(
@@ -147,9 +147,9 @@ package struct DrillJob: Sendable {
 extension BackupSeries.Contents {
     /// Any revision between a backup and the end of what was saved after it; nil where there is no
     /// backup.
-    fileprivate func randomMoment(of uid: String) -> PastSnapshot.Moment? {
+    fileprivate func randomMoment(of uid: String) -> PointInTime? {
         guard let base = kept.filter({ $0.uid == uid }).randomElement() else { return nil }
-        var moment = PastSnapshot.Moment(base.name)
+        var moment = PointInTime(base.name)
         let last = deltas(after: base).last?.last ?? base.revision
         if last > base.revision { moment.wanted.revision = .random(in: base.revision...last) }
         return moment

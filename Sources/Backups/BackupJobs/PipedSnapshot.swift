@@ -1,6 +1,6 @@
 package import Controller
 package import DiskIO
-import Glibc
+import Libc
 package import Machine
 import StateFiles
 import SystemClock
@@ -29,7 +29,7 @@ package struct PipedSnapshot {
             var buffer = [UInt8](repeating: 0, count: capacity)
             var size: Int64 = 0
             while true {
-                let count = unsafe Glibc.read(descriptor, &buffer, capacity)
+                let count = unsafe Libc.read(descriptor, &buffer, capacity)
                 if count == 0 { return }
                 if count < 0, errno == EINTR { continue }
                 guard count > 0 else { throw DiskError(errno: errno, "read", "the pipe") }

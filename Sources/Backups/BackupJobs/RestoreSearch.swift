@@ -149,7 +149,7 @@ struct RestoreSearch {
         guard policy == .automatic else {
             throw unclear("spec.healing.dataLoss.policy is \(policy.rawValue)", series, wanted)
         }
-        var newest = PastSnapshot.Moment(backup: "latest")
+        var newest = PointInTime(backup: "latest")
         newest.wanted.timeline = "\(last.id)"
         let found = try PastSnapshot(
             at: newest,
@@ -270,7 +270,7 @@ struct RestoreSearch {
         {
             return (source, past)
         }
-        var moment = PastSnapshot.Moment(backup: name)
+        var moment = PointInTime(backup: name)
         moment.wanted = wanted
         moment.wanted.backup = name
         let known = other == nil ? cluster : nil

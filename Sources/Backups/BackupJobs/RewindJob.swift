@@ -72,7 +72,7 @@ package struct RewindJob {
         _ record: ClusterRecord,
         _ status: inout RewindStatus
     ) async throws(OperatorError) {
-        var moment = PastSnapshot.Moment(backup: order.restore.backup ?? "latest")
+        var moment = PointInTime(backup: order.restore.backup ?? "latest")
         (moment.wanted.time, moment.wanted.revision) = (order.restore.time, order.restore.revision)
         // Only keys are put back.
         moment.wanted.allowsOldUsers = true

@@ -1,6 +1,7 @@
 import Backup
 import ClusterAPI
 import Controller
+import Libc
 import Machine
 import SystemClock
 

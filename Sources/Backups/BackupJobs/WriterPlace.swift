@@ -1,5 +1,6 @@
 package import Controller
 import DiskIO
+import Libc
 package import Machine
 import StateFiles
 import SystemClock

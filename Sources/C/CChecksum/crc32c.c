@@ -13,7 +13,7 @@ bool cchecksum_has_crc32c(void) {
     return __get_cpuid(1, &eax, &ebx, &ecx, &edx) && (ecx & bit_SSE4_2);
 }
 
-#elif defined(__AARCH64EL__)
+#elif defined(__AARCH64EL__) && defined(__linux__)
 
 #include <asm/hwcap.h>
 #include <sys/auxv.h>

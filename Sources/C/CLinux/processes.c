@@ -93,16 +93,6 @@ int clinux_last_io(int32_t thread) {
     return syscall(SYS_ioprio_set, one_thread, thread, last) < 0 ? -errno : 0;
 }
 
-int clinux_start_writeback(int fd) {
-    return sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE) < 0 ? -errno : 0;
-}
-
-int clinux_await_writeback(int fd, long long end) {
-    const unsigned flags =
-        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    return sync_file_range(fd, 0, end, flags) != 0 ? -errno : 0;
-}
-
 int clinux_skip_syncs(void) {
 #if defined(__x86_64__)
     const uint32_t architecture = AUDIT_ARCH_X86_64;

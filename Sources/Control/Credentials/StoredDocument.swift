@@ -1,5 +1,5 @@
 package import Controller
-import FoundationEssentials
+import Essentials
 
 /// The JSON envelope of a `CertificateDocument`.
 private struct Envelope<Body: Codable>: Codable {

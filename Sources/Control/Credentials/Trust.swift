@@ -1,5 +1,5 @@
 import Cryptography
-import FoundationEssentials
+import Essentials
 import PKI
 import PlainText
 

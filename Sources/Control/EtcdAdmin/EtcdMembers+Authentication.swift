@@ -1,7 +1,7 @@
 package import Controller
+import Essentials
 import EtcdClient
 import EtcdProto
-import FoundationEssentials
 import GRPC
 import NIOCore
 

@@ -1,8 +1,8 @@
 import ClusterAPI
 package import Controller
+import Essentials
 import EtcdClient
 import EtcdProto
-import FoundationEssentials
 import GRPC
 import NIOCore
 package import Planning

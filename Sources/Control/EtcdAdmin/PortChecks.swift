@@ -1,6 +1,6 @@
 import EtcdClient
 import GRPC
-import Glibc
+import Libc
 import NIOCore
 import NIOPosix
 import Synchronization

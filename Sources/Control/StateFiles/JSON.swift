@@ -1,4 +1,4 @@
-import FoundationEssentials
+import Essentials
 
 /// JSON to and from values of this package.
 package enum JSON {

@@ -1,6 +1,6 @@
 package import ClusterAPI
 package import Controller
-import Glibc
+import Libc
 
 /// The wall clock in nanoseconds since 1970.
 package func wallNanoseconds() -> Int64 {

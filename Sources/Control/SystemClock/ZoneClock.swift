@@ -1,6 +1,6 @@
 package import ClusterAPI
 import DiskIO
-import FoundationEssentials
+import Essentials
 
 /// How many seconds a time zone is ahead of UTC, at a time in seconds since 1970; nil if the zone
 /// is unknown.

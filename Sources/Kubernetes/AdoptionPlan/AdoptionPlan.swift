@@ -1,7 +1,7 @@
 package import ClusterAPI
 import Controller
 package import KubernetesAPI
-import KubernetesRuntime
+import KubernetesModel
 import Planning
 
 /// The objects that adopt a StatefulSet, and what a user should know before applying them.

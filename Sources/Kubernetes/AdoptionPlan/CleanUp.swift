@@ -1,7 +1,7 @@
 import ClusterAPI
 package import Controller
 package import KubernetesAPI
-import KubernetesRuntime
+import KubernetesModel
 package import Planning
 
 /// What makes the release of an adopted StatefulSet harmless. It deletes no PVC, no Service, and no

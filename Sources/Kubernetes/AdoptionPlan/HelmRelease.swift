@@ -1,6 +1,6 @@
 private import CZlib
 import Controller
-import FoundationEssentials
+import Essentials
 import KubernetesAPI
 
 /// What Helm has stored about a release.

@@ -1,5 +1,5 @@
 import Controller
-import FoundationEssentials
+import Essentials
 import KubernetesAPI
 
 /// Reads the objects beside a StatefulSet.

@@ -1,5 +1,5 @@
 import KubernetesAPI
-import KubernetesRuntime
+import KubernetesModel
 import Planning
 
 /// The objects that were installed with an adopted StatefulSet.

@@ -1,5 +1,5 @@
 import ClusterAPI
-import FoundationEssentials
+import Essentials
 import KubernetesAPI
 import PKI
 

@@ -1,6 +1,6 @@
 package import ClusterAPI
 package import KubernetesAPI
-import KubernetesRuntime
+import KubernetesModel
 package import Planning
 
 /// What the user has chosen, or had to supply.

@@ -1,6 +1,6 @@
 import ClusterAPI
 import KubernetesAPI
-import KubernetesRuntime
+import KubernetesModel
 import Planning
 
 /// The spec that corresponds to a StatefulSet, and the settings that it leaves behind.

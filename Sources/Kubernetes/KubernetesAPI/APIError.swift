@@ -19,7 +19,7 @@ package struct APIError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A stale `resourceVersion`, a failed precondition, or a name that exists already.
     package var isConflict: Bool { status == 409 }
 
-    func naming(_ request: String) -> APIError {
+    package func naming(_ request: String) -> APIError {
         var error = self
         error.request = request
         return error

@@ -33,7 +33,7 @@ package struct APIRequest: Sendable, CustomStringConvertible {
     }
 
     /// The URL's path and query.
-    var target: String {
+    package var target: String {
         var parts = [resource.group.isEmpty ? "/api" : "/apis", resource.apiVersion]
         if let namespace, !namespace.isEmpty { parts += ["namespaces", Self.escaped(namespace)] }
         parts.append(resource.plural)

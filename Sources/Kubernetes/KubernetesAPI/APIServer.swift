@@ -96,7 +96,7 @@ extension APIServer {
     /// Reads all pages of a list, and the version from which to watch it.
     ///
     /// - Parameter reduce: Applied to the items of each page before the next is read.
-    func listPages(
+    package func listPages(
         _ list: APIRequest,
         reduce: (Object) -> Object = { $0 }
     ) async throws(APIError) -> (items: [Object], version: String) {

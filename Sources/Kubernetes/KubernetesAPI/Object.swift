@@ -69,6 +69,12 @@ extension Object {
     package var annotations: [String: String] { self["metadata", "annotations"].stringFields }
     package var isTerminating: Bool { !self["metadata", "deletionTimestamp"].isNull }
 
+    package var generation: Int64 { self["metadata", "generation"].intValue ?? 0 }
+
+    package static func named(_ name: String, in namespace: String) -> Object {
+        ["metadata": ["name": .string(name), "namespace": .string(namespace)]]
+    }
+
     /// The value of one label, without building the map of all.
     package func label(_ key: String) -> String? { self["metadata", "labels", key].stringValue }
 

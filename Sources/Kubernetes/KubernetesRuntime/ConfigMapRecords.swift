@@ -1,6 +1,7 @@
 package import ClusterAPI
 package import Controller
 package import KubernetesAPI
+import KubernetesModel
 package import Logging
 package import Planning
 import StateFiles

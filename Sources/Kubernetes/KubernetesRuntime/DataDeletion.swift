@@ -1,6 +1,8 @@
 package import ClusterAPI
 package import Controller
 package import KubernetesAPI
+import KubernetesHTTP
+import KubernetesModel
 package import Logging
 import Planning
 import StateFiles

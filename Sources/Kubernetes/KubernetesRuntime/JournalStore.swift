@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesModel
 import StateFiles
 import Synchronization
 

@@ -1,5 +1,6 @@
 package import ClusterAPI
 package import KubernetesAPI
+import KubernetesModel
 import OperatorMetrics
 import StateFiles
 

@@ -1,5 +1,6 @@
 package import Controller
 package import KubernetesAPI
+package import KubernetesHTTP
 package import Logging
 import NIOPosix
 package import OperatorMetrics

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesModel
 
 extension Object {
     /// The name of this EtcdCluster.
@@ -11,8 +12,6 @@ extension Object {
         let name = self["metadata", "labels", MetadataKey.cluster].stringValue
         return name.map { ClusterName(namespace: namespace, name: $0) }
     }
-
-    var generation: Int64 { self["metadata", "generation"].intValue ?? 0 }
 
     var creationTime: Timestamp? {
         self["metadata", "creationTimestamp"].stringValue.flatMap { Timestamp($0) }
@@ -33,10 +32,6 @@ extension Object {
         var reference = clusterReference
         reference["controller"] = true
         return reference
-    }
-
-    static func named(_ name: String, in namespace: String) -> Object {
-        ["metadata": ["name": .string(name), "namespace": .string(namespace)]]
     }
 
     /// An empty ConfigMap with a cluster's labels.

@@ -3,6 +3,8 @@ import ClusterAPI
 import Controller
 import EtcdAdmin
 import KubernetesAPI
+import KubernetesHTTP
+import KubernetesModel
 import Logging
 import NIOPosix
 import Planning

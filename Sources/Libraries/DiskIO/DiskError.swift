@@ -1,4 +1,4 @@
-import Glibc
+import Libc
 
 /// Why a disk operation failed: what was tried, on which path, and the system's reason.
 package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {

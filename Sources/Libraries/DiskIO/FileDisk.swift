@@ -1,4 +1,4 @@
-import Glibc
+import Libc
 
 /// The machine's file system.
 package struct FileDisk: Disk {
@@ -82,13 +82,13 @@ package struct FileDisk: Disk {
     }
 
     package func rename(_ from: String, to: String) throws(DiskError) {
-        guard unsafe Glibc.rename(from, to) == 0 else {
+        guard unsafe Libc.rename(from, to) == 0 else {
             throw DiskError(errno: errno, "rename to \(to)", from)
         }
     }
 
     package func remove(_ path: String) throws(DiskError) {
-        guard unsafe Glibc.remove(path) == 0 else { throw DiskError(errno: errno, "remove", path) }
+        guard unsafe Libc.remove(path) == 0 else { throw DiskError(errno: errno, "remove", path) }
     }
 
     package func link(_ path: String, to target: String) throws(DiskError) {
@@ -105,7 +105,7 @@ package struct FileDisk: Disk {
 
     package func syncDirectory(_ path: String) throws(DiskError) {
         let directory = try descriptor(path, O_RDONLY | O_DIRECTORY, 0, "open directory")
-        defer { Glibc.close(directory) }
+        defer { Libc.close(directory) }
         while fsync(directory) != 0 {
             guard errno == EINTR else { throw DiskError(errno: errno, "sync directory", path) }
         }
@@ -139,7 +139,7 @@ package struct FileDisk: Disk {
         _ operation: String
     ) throws(DiskError) -> Int32 {
         while true {
-            let descriptor = unsafe Glibc.open(path, flags | O_CLOEXEC, mode_t(permissions))
+            let descriptor = unsafe Libc.open(path, flags | O_CLOEXEC, mode_t(permissions))
             if descriptor >= 0 { return descriptor }
             guard errno == EINTR else { throw DiskError(errno: errno, operation, path) }
         }

@@ -1,5 +1,5 @@
-import CLinux
-import Glibc
+import CWriteback
+import Libc
 import Synchronization
 
 /// A descriptor of the machine's file system; as a lock, it holds the file's `flock`.
@@ -30,7 +30,7 @@ final class FileHandle: DiskFile, DiskLock {
                     number,
                     rest.baseAddress,
                     rest.count,
-                    off_t(offset) + filled
+                    off_t(offset) + off_t(filled)
                 )
                 if got > 0 {
                     filled += got
@@ -56,7 +56,7 @@ final class FileHandle: DiskFile, DiskLock {
                     number,
                     rest.baseAddress,
                     rest.count,
-                    off_t(offset) + written
+                    off_t(offset) + off_t(written)
                 )
                 if put >= 0 {
                     written += put
@@ -77,12 +77,12 @@ final class FileHandle: DiskFile, DiskLock {
 
     func startWriteback() {
         // Only a hint: `sync` writes the rest, and reports errors.
-        _ = clinux_start_writeback(descriptor.load(ordering: .relaxed))
+        _ = cwriteback_start(descriptor.load(ordering: .relaxed))
     }
 
     func awaitWriteback(before end: Int64) throws(DiskError) {
         // The kernel reports a failed write only once, so a later `sync` would succeed.
-        let result = clinux_await_writeback(descriptor.load(ordering: .relaxed), end)
+        let result = cwriteback_await(descriptor.load(ordering: .relaxed), end)
         guard result == 0 || result == -EINTR || result == -ENOSYS else {
             throw DiskError(errno: -result, "write", path)
         }
@@ -107,7 +107,7 @@ final class FileHandle: DiskFile, DiskLock {
         if number >= 0 {
             // Linux frees the number even when close reports an error, and what must be durable
             // was synced before: there is nothing left to do about a failure.
-            _ = Glibc.close(number)
+            _ = Libc.close(number)
         }
     }
 

@@ -1,4 +1,4 @@
-import Glibc
+import Libc
 
 /// The number of the user in whose name this program acts.
 package func effectiveUser() -> UInt32 {

@@ -1,5 +1,5 @@
+import Essentials
 package import EtcdProto
-import FoundationEssentials
 import GRPC
 package import NIOCore
 

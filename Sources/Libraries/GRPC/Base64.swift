@@ -1,4 +1,4 @@
-import FoundationEssentials
+import Essentials
 
 /// Base64 as gRPC uses it for values of metadata whose name ends in `-bin` (RFC 4648, section 4):
 /// written without padding, read with or without.

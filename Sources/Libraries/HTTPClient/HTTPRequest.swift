@@ -1,3 +1,5 @@
+import PlainText
+
 /// One request.
 package struct HTTPRequest: Sendable {
     package enum Method: String, Sendable {
@@ -28,15 +30,7 @@ package struct HTTPRequest: Sendable {
     }
 
     /// The URL for people: without what may be a secret in it.
-    package var address: String {
-        let whole = url.prefix { $0 != "?" && $0 != "#" }
-        guard let scheme = whole.firstRange(of: "://") else { return String(whole) }
-        let rest = whole[scheme.upperBound...]
-        guard let user = rest.prefix(while: { $0 != "/" }).lastIndex(of: "@") else {
-            return String(whole)
-        }
-        return "\(whole[..<scheme.upperBound])\(rest[rest.index(after: user)...])"
-    }
+    package var address: String { url.withoutURLSecrets }
 
     package init(
         _ method: Method,

@@ -1,4 +1,4 @@
-import Glibc
+import Libc
 
 /// Changes when a file is rewritten or replaced, also behind a symbolic link.
 struct FileStamp: Equatable, Sendable {
@@ -13,7 +13,7 @@ struct FileStamp: Equatable, Sendable {
         }
         let device = Int(truncatingIfNeeded: info.st_dev)
         let inode = Int(truncatingIfNeeded: info.st_ino)
-        fields = [device, inode, info.st_size, info.st_ctim.tv_sec, info.st_ctim.tv_nsec]
+        fields = [device, inode, Int(info.st_size), info.st_ctim.tv_sec, info.st_ctim.tv_nsec]
     }
 }
 

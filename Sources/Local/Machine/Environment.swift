@@ -1,14 +1,7 @@
 import CLinux
 package import ClusterAPI
 import DiskIO
-import Glibc
-
-/// An environment variable; nil when it is unset or empty.
-package func environment(_ name: String) -> String? {
-    guard let value = unsafe getenv(name) else { return nil }
-    let text = unsafe String(cString: value)
-    return text.isEmpty ? nil : text
-}
+import Libc
 
 /// The subset of the operator's environment that members inherit. Everything else is dropped,
 /// because an `ETCD_...` variable would configure a member differently from its spec.
@@ -80,22 +73,6 @@ package func raiseFileLimit() {
 /// directory's permissions.
 package func restrictToOwner(_ path: String) {
     _ = unsafe chmod(path, 0o600)
-}
-
-/// Makes a path absolute. Symlinks are not resolved, so `..` components are kept.
-package func absolutePath(_ path: String) -> String {
-    var whole = path
-    if !path.hasPrefix("/"), let current = unsafe getcwd(nil, 0) {
-        defer { unsafe free(current) }
-        whole = unsafe "\(String(cString: current))/\(path)"
-    }
-    return "/" + whole.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
-}
-
-/// The system's description of an `errno` value.
-package func systemMessage(_ number: Int32) -> String {
-    guard let text = unsafe strerror(number) else { return "error \(number)" }
-    return unsafe String(cString: text)
 }
 
 extension Timestamp {

@@ -4,6 +4,7 @@ package import Controller
 import DiskIO
 import EtcdAdmin
 import EtcdClient
+import Libc
 package import Logging
 package import Machine
 import MachinePorts

@@ -1,4 +1,5 @@
 import DiskIO
+import Libc
 import Machine
 package import OperatorMetrics
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Verbs
 
 /// Which clusters a verb that only looks is about: one by its name, or without a name all of a
 /// namespace or of every one.

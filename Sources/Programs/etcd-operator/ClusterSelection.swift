@@ -2,19 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Controller
 import Machine
-
-/// Help for the argument that names a cluster.
-let clusterHelp = ArgumentHelp(
-    "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
-    valueName: "cluster"
-)
-
-/// Help for a cluster argument that may be omitted when the namespace has only one cluster.
-let optionalClusterHelp = ArgumentHelp(
-    "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
-    discussion: "May be omitted if the namespace has only one cluster.",
-    valueName: "cluster"
-)
+import Verbs
 
 /// One cluster by name, those that match a label selector, or all of them.
 struct ClusterSelection: ParsableArguments {

@@ -1,10 +1,10 @@
 import ArgumentParser
-import DiskIO
-import Glibc
+import KubectlPlugin
 import Machine
-import Synchronization
+import Verbs
 
-/// The command line. One verb is one file in Commands/; what they print is made in Output/.
+/// The command line. Commands/ has the verbs of this program alone, and Backend/ serves those that it
+/// shares with the kubectl plugin.
 @main
 struct EtcdOperator: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -42,44 +42,27 @@ struct EtcdOperator: AsyncParsableCommand {
               # Also for zsh and fish. Completes cluster and member names too.
               source <(etcd-operator --generate-completion-script bash)
             """,
-        version: Version.current,
+        version: Release.current,
         subcommands: [
             Run.self, Validate.self, Apply.self, Wait.self,
-            Get.self, Describe.self, Plan.self, Diff.self, Events.self,
-            Journal.self, Logs.self, Metrics.self, Top.self, Usage.self, Endpoints.self,
-            Exec.self, Scale.self,
-            CredentialsCommand.self, RolloutCommands.self, Replace.self, MoveLeader.self,
-            Down.self, Up.self, Delete.self, BackupCommands.self, Restore.self,
+            Get.self, DescribeCommand<LocalDescriptions>.self, PlanCommand<LocalPlans>.self,
+            Diff.self, Events.self,
+            JournalCommand<LocalJournal>.self, LogsCommand<LocalLogs>.self, Metrics.self,
+            TopCommand<LocalClusters>.self, UsageCommand<BackupScope>.self, Endpoints.self,
+            ExecCommand<LocalClusters>.self, Scale.self,
+            CredentialsCommand<LocalClusters>.self,
+            RolloutCommand<SpecFileEdit, LocalClusters>.self, ReplaceCommand<LocalClusters>.self,
+            MoveLeaderCommand<LocalClusters>.self,
+            Down.self, Up.self, Delete.self, BackupCommand<BackupScope>.self,
+            RestoreCommand<LocalRestore>.self,
             ChaosCommands.self, Explain.self, Convert.self, Crd.self, ControllerCommand.self,
             AgentCommand.self, Version.self,
         ]
     )
 
-    /// Instead of the library's `main`, for exit codes of our own.
     static func main() async {
-        // Whoever has started it may not have wanted to know of children, and that is passed on.
-        _ = signal(SIGCHLD, SIG_DFL)
         shareMallocArenas()
-        do {
-            var words = CommandLine.arguments.dropFirst()
-            if words.first == StatusLine.forcingWord {
-                words.removeFirst()
-                StatusLine.isForced.store(true, ordering: .relaxed)
-            }
-            var command = try Invocation.parse(Array(words))
-            if var waiting = command as? any AsyncParsableCommand {
-                try await waiting.run()
-            } else {
-                try command.run()
-            }
-            // Whoever has written it to a file would take a part for the whole.
-            let failure = Terminal.failure.load(ordering: .relaxed)
-            if failure != 0, !(command is Run) {
-                let why = DiskError(errno: failure, "write", "standard output").reason
-                throw CommandFailure(.failed, "cannot write to standard output: \(why)")
-            }
-        } catch {
-            leave(with: error)
-        }
+        if Plugin.isInvoked { return await Plugin.main() }
+        await Program(Self.self, .local).main()
     }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import MachineOperator
+import Verbs
 
 /// `-f`, for commands that read any number of files.
 struct FileOptions: ParsableArguments {

@@ -1,36 +1,11 @@
 import ArgumentParser
-import ClusterAPI
 import Machine
-import SystemClock
+import Verbs
 
 /// Whether a command goes on.
 struct WatchOptions: ParsableArguments {
     @Flag(name: .shortAndLong, help: "Keep running and print updates until interrupted.")
     var watch = false
-}
-
-/// From when on lines and events are shown.
-struct SinceOption: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Only show entries newer than this duration, such as 90s, 10m or 2h.",
-            valueName: "duration"
-        )
-    )
-    var since: String?
-
-    func validate() throws {
-        _ = try age
-    }
-
-    var age: Duration? {
-        get throws { try since.map { try duration($0, option: "--since") } }
-    }
-
-    /// The moment, counted from now; nil when all is wanted.
-    var start: Timestamp? {
-        get throws { try age.map { wallNow().advanced(by: .zero - $0) } }
-    }
 }
 
 /// Looks at once and after every change of the directories that `watch` is told of, until the
@@ -77,14 +52,5 @@ struct PresenceNote {
         } else if last != nil {
             Terminal.standardError.write("An operator is running again.\n")
         }
-    }
-}
-
-/// A duration that was given to an option.
-func duration(_ text: String, option: String) throws -> Duration {
-    do throws(ValueError) {
-        return try Duration(parsing: text)
-    } catch {
-        throw ValidationError("\(option): expected \(error.expected), found \"\(text)\"")
     }
 }

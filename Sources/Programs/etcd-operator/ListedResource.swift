@@ -2,6 +2,7 @@ import BackupJobs
 import ClusterAPI
 import Controller
 import Machine
+import Verbs
 
 /// A kind of resource that `get` lists from the state directory.
 protocol ListedResource: Printable, Equatable {

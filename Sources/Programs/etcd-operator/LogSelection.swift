@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Controller
 import Machine
+import Verbs
 
 /// Whose logs are meant: `CLUSTER`, `MEMBER`, `CLUSTER/MEMBER`, `member/MEMBER` or
 /// `etcdcluster/CLUSTER`.

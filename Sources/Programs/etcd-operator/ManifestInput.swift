@@ -1,7 +1,9 @@
 import ClusterAPI
 import Controller
+import Libc
 import Machine
 import MachineOperator
+import Verbs
 
 extension Manifest {
     /// The objects of all files. Reports every error, and throws if there is any.

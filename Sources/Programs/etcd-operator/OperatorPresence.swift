@@ -3,6 +3,7 @@ import Controller
 import Machine
 import MachineOperator
 import SystemClock
+import Verbs
 
 /// Whether an operator is at work on a state directory. For notes only: it may end or begin at any
 /// moment.

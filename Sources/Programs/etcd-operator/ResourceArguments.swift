@@ -2,46 +2,7 @@ import ArgumentParser
 import BackupJobs
 import ClusterAPI
 import Machine
-import MachineOperator
-
-/// What `get` lists: the resource kinds, and the parts of a cluster.
-enum ListedKind: String, CaseIterable {
-    case clusters, members, backups, events
-    case etcdBackups = "etcdbackups"
-    case etcdUsers = "etcdusers"
-
-    init?(_ word: String) {
-        let name = word.lowercased()
-        if let kind = ResourceKind(name) {
-            self =
-                switch kind {
-                case .etcdCluster: .clusters
-                case .etcdBackup: .etcdBackups
-                case .etcdUser: .etcdUsers
-                }
-        } else if let kind = ListedKind(rawValue: name) ?? ListedKind(rawValue: name + "s") {
-            self = kind
-        } else if name == "ev" {
-            self = .events
-        } else {
-            return nil
-        }
-    }
-
-    init(checking word: String) throws {
-        guard let kind = ListedKind(word) else {
-            let known = ResourceKind.allValueStrings + ListedKind.allCases.map(\.rawValue)
-            let hint = Suggestion.hint(for: word, among: known)
-            throw ValidationError(
-                "unknown kind \"\(word)\": expected etcdclusters (ec), etcdbackups (eb), "
-                    + "etcdusers (eu), members, backups or events\(hint)"
-            )
-        }
-        self = kind
-    }
-
-    var noun: String { self == .etcdBackups ? "EtcdBackup resources" : rawValue }
-}
+import Verbs
 
 /// The named resources of one kind, or all of them if there are no names.
 struct ResourceQuery {

@@ -2,35 +2,7 @@ import ArgumentParser
 import BackupJobs
 import ClusterAPI
 import Machine
-import MachineOperator
-
-/// `-l`, for commands that select by label.
-struct SelectorOption: ParsableArguments {
-    @Option(
-        name: [.customShort("l"), .customLong("selector")],
-        help: ArgumentHelp(
-            "Select by label, such as tier=gold, tier!=gold, 'env in (a,b)' or '!legacy'.",
-            discussion: "Requirements that are separated by commas must all hold.",
-            valueName: "selector"
-        )
-    )
-    var text: String?
-
-    func validate() throws {
-        _ = try selector
-    }
-
-    var selector: LabelSelector? {
-        get throws {
-            guard let text else { return nil }
-            do throws(ValueError) {
-                return try LabelSelector(text)
-            } catch {
-                throw ValidationError("--selector: expected \(error.expected), found \"\(text)\"")
-            }
-        }
-    }
-}
+import Verbs
 
 /// The resources that a command selects: by name, or by namespace and labels.
 struct ResourceFilter {

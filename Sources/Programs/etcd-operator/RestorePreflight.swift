@@ -4,6 +4,7 @@ import ClusterAPI
 import Controller
 import Machine
 import Planning
+import Verbs
 
 /// Reports before the spec is edited what the operator would refuse after fetching the snapshot.
 struct RestorePreflight {

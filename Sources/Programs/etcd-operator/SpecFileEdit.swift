@@ -3,6 +3,7 @@ import ClusterAPI
 import Machine
 import MachineOperator
 import Planning
+import Verbs
 
 /// How a verb that edits a cluster's file is told which.
 struct SpecFileEdit: ParsableArguments {

@@ -1,7 +1,7 @@
 import DiskIO
-import Glibc
-import Machine
+import Libc
 import MachineOperator
+import Verbs
 
 /// Something a spec can be read from: a file, or the standard input.
 struct SpecSource {

@@ -2,8 +2,10 @@ import ArgumentParser
 import BackupJobs
 import ClusterAPI
 import Controller
+import Libc
 import Machine
 import MachineOperator
+import Verbs
 
 /// Where a command finds the operator's state.
 struct StateOptions: ParsableArguments {

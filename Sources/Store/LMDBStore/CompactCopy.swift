@@ -1,5 +1,5 @@
 internal import CLMDB
-internal import CLinux
+internal import CWriteback
 internal import Glibc
 internal import Keyspace
 internal import Storage
@@ -78,7 +78,7 @@ struct CompactCopy {
             guard failure == 0 else { continue }
             failure = write(piece[..<count], to: file)
             // Only a hint: the next sync reports errors.
-            _ = clinux_start_writeback(file)
+            _ = cwriteback_start(file)
             unsynced += count
             guard failure == 0, unsynced >= 16 << 20 else { continue }
             unsynced = 0

@@ -11,7 +11,7 @@ extension ScenarioNamespace {
         defer { directory.remove() }
         try FileManager.default.createSymbolicLink(
             atPath: "\(directory.path)/kubectl-etcd_operator",
-            withDestinationPath: "\(builtPrograms())/etcd-operator"
+            withDestinationPath: "\(builtPrograms())/kubectl-etcd_operator"
         )
         return try await body(directory.path, "PATH=\(directory.path):\(environment("PATH") ?? "")")
     }

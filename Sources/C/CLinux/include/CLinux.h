@@ -55,13 +55,6 @@ int clinux_last_io(int32_t thread);
 /// disk: fsync(2) and its like succeed and do nothing. There is no way back.
 int clinux_skip_syncs(void);
 
-/// Starts writing a file's dirty pages to its disk, without waiting. It makes nothing durable, and
-/// a later fdatasync(2) still reports every write error.
-int clinux_start_writeback(int fd);
-
-/// Waits until the disk has the file's bytes before `end`. Returns 0 or a negative errno.
-int clinux_await_writeback(int fd, long long end);
-
 /// Lets this process, and those that it starts, have as many descriptors as the system allows it.
 int clinux_raise_descriptors(void);
 

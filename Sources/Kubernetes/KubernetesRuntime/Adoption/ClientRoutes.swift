@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesModel
 import Planning
 import Synchronization
 
@@ -86,7 +87,11 @@ final class ClientRoutes: Sendable {
             lastWarning.withLock { $0 = warning }
             var hasChanged = false
             for service in services {
-                let desired = adoption.desired(service, objects)
+                let desired = adoption.desired(
+                    service,
+                    in: objects.record,
+                    selector: objects.incarnationLabels
+                )
                 var patch = desired.patch(from: service)
                 if patch.fields.isEmpty { continue }
                 patch["metadata", "resourceVersion"] = .string(service.resourceVersion)

@@ -1,6 +1,7 @@
 package import ClusterAPI
 import Controller
 package import KubernetesAPI
+import KubernetesHTTP
 import Logging
 import SystemClock
 

@@ -1,5 +1,6 @@
 package import ClusterAPI
 package import Controller
+import KubernetesModel
 package import Planning
 
 /// Names member binaries by the images that hold them (`MemberImages`). Pinning records the names.

@@ -2,6 +2,7 @@ import AgentProtocol
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesModel
 import Planning
 import Synchronization
 

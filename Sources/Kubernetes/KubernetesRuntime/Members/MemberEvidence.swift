@@ -1,6 +1,7 @@
 package import AgentProtocol
 package import ClusterAPI
 package import Controller
+import KubernetesModel
 import Planning
 
 /// What Kubernetes and the agent say about one member, and the state that follows from it.

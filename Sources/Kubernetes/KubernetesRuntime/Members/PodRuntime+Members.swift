@@ -2,6 +2,7 @@ import AgentProtocol
 package import ClusterAPI
 package import Controller
 import KubernetesAPI
+import KubernetesModel
 package import Planning
 import Synchronization
 

@@ -2,6 +2,7 @@ import AgentProtocol
 import ClusterAPI
 package import Controller
 import KubernetesAPI
+import KubernetesModel
 import Planning
 
 /// Rebuilds a lost record from the copies on the members' PVCs.

@@ -1,5 +1,6 @@
 import AgentProtocol
 import Controller
+import KubernetesModel
 import Planning
 import Synchronization
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 package import KubernetesAPI
+import KubernetesModel
 
 /// What the runtime reads from a PVC.
 package struct ClaimView: Hashable, Sendable {

@@ -1,6 +1,7 @@
 import AgentProtocol
 import ClusterAPI
 package import KubernetesAPI
+import KubernetesModel
 import Planning
 
 /// Builds the Services and the NetworkPolicy.

@@ -1,5 +1,6 @@
 import ClusterAPI
 package import KubernetesAPI
+import KubernetesModel
 package import Planning
 
 extension ClusterName {

@@ -1,5 +1,6 @@
 import ClusterAPI
 import KubernetesAPI
+import KubernetesModel
 
 /// `spec.commonLabels` and `spec.commonAnnotations`.
 ///

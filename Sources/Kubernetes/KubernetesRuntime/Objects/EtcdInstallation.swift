@@ -1,5 +1,6 @@
 import AgentProtocol
 import KubernetesAPI
+import KubernetesModel
 
 extension MemberImages.Etcd {
     /// A directory of the PVC. With an emptyDir, `kubectl drain` would refuse to evict the Pod.

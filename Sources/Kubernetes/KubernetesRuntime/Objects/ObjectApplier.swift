@@ -1,6 +1,7 @@
 import ClusterAPI
 package import Controller
 import KubernetesAPI
+import KubernetesModel
 import Logging
 import Planning
 import Synchronization

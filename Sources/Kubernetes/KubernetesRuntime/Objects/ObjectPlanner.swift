@@ -1,5 +1,6 @@
 import ClusterAPI
 import KubernetesAPI
+import KubernetesModel
 import Planning
 
 /// Decides every creation and deletion of a cluster's Pods and PVCs. The same state always gives

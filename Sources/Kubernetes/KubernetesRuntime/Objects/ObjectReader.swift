@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesModel
 import Planning
 
 /// Reads one cluster's objects from the caches, and from the API server where absence matters.
@@ -72,23 +73,4 @@ struct ObjectReader: Sendable {
     ) async throws(OperatorError) -> Object? {
         try await context.api.read(resource, name, in: namespace)
     }
-}
-
-extension APIServer {
-    /// `get`, with its failure as an `OperatorError`.
-    func read(
-        _ resource: APIResource,
-        _ name: String,
-        in namespace: String?
-    ) async throws(OperatorError) -> Object? {
-        return try await requesting {
-            try await self.get(resource, namespace: namespace, name: name)
-        }
-    }
-}
-
-/// Sends requests to the API server, and converts their error.
-@discardableResult
-func requesting<Value>(_ body: () async throws -> Value) async throws(OperatorError) -> Value {
-    do { return try await body() } catch { throw OperatorError(.state, "\(error)") }
 }

@@ -1,6 +1,7 @@
 package import ClusterAPI
 import Cryptography
 import KubernetesAPI
+package import KubernetesModel
 import PlainText
 package import Planning
 

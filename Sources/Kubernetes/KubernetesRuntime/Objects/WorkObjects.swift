@@ -1,6 +1,7 @@
 import AgentProtocol
 import ClusterAPI
 import KubernetesAPI
+import KubernetesModel
 import Planning
 
 /// Builds the Pod that runs a cluster's backup jobs, and its PVC.

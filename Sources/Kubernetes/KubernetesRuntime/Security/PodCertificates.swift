@@ -3,6 +3,7 @@ package import ClusterAPI
 package import Controller
 import Credentials
 import KubernetesAPI
+import KubernetesModel
 package import Planning
 import Synchronization
 

@@ -4,6 +4,7 @@ import Credentials
 import EtcdAdmin
 import EtcdClient
 import KubernetesAPI
+import KubernetesModel
 import Planning
 import Synchronization
 

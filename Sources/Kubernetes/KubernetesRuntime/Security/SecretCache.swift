@@ -2,6 +2,7 @@ import ClusterAPI
 import Controller
 import FoundationEssentials
 import KubernetesAPI
+import KubernetesModel
 import Planning
 import Synchronization
 

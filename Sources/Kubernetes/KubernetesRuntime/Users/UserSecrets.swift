@@ -2,6 +2,7 @@ package import ClusterAPI
 package import Controller
 import FoundationEssentials
 import KubernetesAPI
+import KubernetesModel
 package import Planning
 import Synchronization
 

@@ -1,4 +1,4 @@
-import Glibc
+import Libc
 
 /// The system's blocking name lookup.
 enum HostLookup {
@@ -9,7 +9,7 @@ enum HostLookup {
     /// The IP addresses of a name, in the system's order of preference.
     static func addresses(of host: String) throws(Failure) -> [String] {
         var hints = unsafe addrinfo()
-        unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+        unsafe hints.ai_socktype = streamSocketType
         var list: UnsafeMutablePointer<addrinfo>?
         let code = unsafe getaddrinfo(host, nil, &hints, &list)
         guard code == 0 else {

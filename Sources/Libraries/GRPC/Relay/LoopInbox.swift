@@ -1,4 +1,4 @@
-import Glibc
+import Libc
 package import NIOCore
 import NIOPosix
 import Synchronization
@@ -33,7 +33,7 @@ package final class LoopInbox: Sendable {
                 .get()
         } catch {
             close()
-            Glibc.close(ends[0])
+            Libc.close(ends[0])
             throw error
         }
     }
@@ -53,7 +53,7 @@ package final class LoopInbox: Sendable {
     /// Drops the work that has not started, and all that is posted later.
     package func close() {
         state.withLock { state in
-            if let bell = state.bell { Glibc.close(bell) }
+            if let bell = state.bell { Libc.close(bell) }
             state = State()
         }
     }

@@ -1,5 +1,5 @@
 import Controller
-import Glibc
+import Libc
 
 /// Whether a TCP port can be listened on.
 package enum PortCheck: Hashable {

@@ -1,6 +1,6 @@
 import CLinux
 package import Controller
-import Glibc
+import Libc
 import Synchronization
 
 /// A thread that polls file descriptors for the rest of the operator: process exits (pidfd) and

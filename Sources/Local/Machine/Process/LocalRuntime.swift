@@ -1,7 +1,7 @@
 import CLinux
 package import Controller
 import DiskIO
-import Glibc
+import Libc
 package import Planning
 import Synchronization
 import SystemClock

@@ -2,7 +2,7 @@ package import ClusterAPI
 package import Controller
 import Cryptography
 package import DiskIO
-import Glibc
+import Libc
 import PlainText
 import Planning
 import StateFiles

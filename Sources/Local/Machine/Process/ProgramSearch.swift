@@ -1,6 +1,6 @@
 package import ClusterAPI
 import DiskIO
-import Glibc
+import Libc
 
 /// Searches PATH for a program; nil if the name has a directory or is not found. Relative entries
 /// of PATH are skipped, because they depend on the working directory.

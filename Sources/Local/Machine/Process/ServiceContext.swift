@@ -1,4 +1,5 @@
 import DiskIO
+import Libc
 
 /// The systemd unit or container that a process runs in, which may stop the members together with
 /// the operator. Members have their own sessions, but stay in the operator's unit and container.

@@ -3,7 +3,7 @@ import ClusterAPI
 package import Controller
 import DiskIO
 import Dispatch
-import Glibc
+import Libc
 import Planning
 import StateFiles
 
@@ -97,7 +97,7 @@ package struct ToolRunner: Sendable {
         log: String
     ) throws(OperatorError) -> ToolProcess {
         let flags = O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC
-        let output = unsafe Glibc.open(log, flags, mode_t(0o600))
+        let output = unsafe Libc.open(log, flags, mode_t(0o600))
         guard output >= 0 else {
             throw OperatorError(state: DiskError(errno: errno, "open", log))
         }

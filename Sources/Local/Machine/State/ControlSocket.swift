@@ -1,4 +1,5 @@
 import DiskIO
+import Libc
 
 /// The location of an operator's control socket.
 package enum ControlSocket {

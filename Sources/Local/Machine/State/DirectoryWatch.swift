@@ -1,6 +1,6 @@
 import CLinux
 package import Controller
-import Glibc
+import Libc
 
 /// Signals changes in directories, using inotify. Watching directories rather than files also
 /// catches replaced files, retargeted symbolic links and editors' renames. Callers reread the files

@@ -2,7 +2,7 @@ import CLinux
 package import ClusterAPI
 package import Controller
 package import DiskIO
-import Glibc
+import Libc
 import Planning
 import StateFiles
 

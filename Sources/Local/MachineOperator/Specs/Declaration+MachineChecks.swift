@@ -2,6 +2,7 @@ import BackupJobs
 package import ClusterAPI
 import Controller
 import DiskIO
+import Libc
 import Machine
 import SystemClock
 

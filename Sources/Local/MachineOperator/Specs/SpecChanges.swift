@@ -1,7 +1,7 @@
 package import ClusterAPI
 package import Controller
 import DiskIO
-import Glibc
+import Libc
 package import Machine
 import Planning
 import SystemClock

@@ -1,5 +1,6 @@
 package import ClusterAPI
 import DiskIO
+import Libc
 import Machine
 package import Planning
 import SystemClock

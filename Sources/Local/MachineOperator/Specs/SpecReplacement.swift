@@ -1,6 +1,6 @@
 package import Controller
 import DiskIO
-import Glibc
+import Libc
 import Machine
 import StateFiles
 
@@ -95,7 +95,7 @@ package struct SpecReplacement {
         var rest = bytes[...]
         while !rest.isEmpty {
             let count = unsafe rest.withUnsafeBytes {
-                unsafe Glibc.write(descriptor, $0.baseAddress, $0.count)
+                unsafe Libc.write(descriptor, $0.baseAddress, $0.count)
             }
             if count < 0, errno == EINTR { continue }
             guard count > 0 else { throw SpecReplacement.failure("write", target) }

@@ -1,7 +1,7 @@
 import ClusterAPI
 package import Controller
 package import DiskIO
-import Glibc
+import Libc
 package import Machine
 import Planning
 import Synchronization

@@ -2,9 +2,10 @@ import Agent
 import AgentProtocol
 import ArgumentParser
 import ClusterAPI
-import Glibc
+import Libc
 import Logging
 import Machine
+import Verbs
 
 struct AgentCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import MachineOperator
+import Verbs
 
 struct ChaosCommands: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,10 +2,13 @@ import AgentServer
 import ArgumentParser
 import ClusterAPI
 import KubernetesAPI
+import KubernetesHTTP
 import KubernetesRuntime
+import Libc
 import Logging
 import Machine
 import OperatorMetrics
+import Verbs
 
 struct ControllerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,10 @@
 import ArgumentParser
 import ClusterAPI
 import DiskIO
-import Machine
+import Libc
 import MachineOperator
 import StateFiles
+import Verbs
 import YAML
 
 struct Convert: ParsableCommand {

@@ -3,7 +3,7 @@ import BackupJobs
 import ClusterAPI
 import Machine
 import MachineOperator
-import Planning
+import Verbs
 
 struct Delete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

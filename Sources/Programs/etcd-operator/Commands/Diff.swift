@@ -4,6 +4,7 @@ import ClusterAPI
 import Machine
 import MachineOperator
 import Planning
+import Verbs
 
 struct Diff: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import MachineOperator
+import Verbs
 
 struct Down: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

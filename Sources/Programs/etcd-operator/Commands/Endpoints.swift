@@ -1,5 +1,5 @@
 import ArgumentParser
-import ClusterAPI
+import Verbs
 
 struct Endpoints: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -30,17 +30,5 @@ struct Endpoints: ParsableCommand {
         let cluster = try state.open().resource(name)
         let endpoints = try cluster.publishedEndpoints()
         Terminal.standardOutput.write(endpoints.joined(separator: ",") + "\n")
-    }
-}
-
-extension EtcdCluster {
-    /// The client URLs, or why there are none.
-    func publishedEndpoints() throws -> [String] {
-        if let endpoints = status?.endpoints, !endpoints.isEmpty { return endpoints }
-        throw CommandFailure(
-            .failed,
-            "\(name.argument) has no endpoints yet: its phase is \(status?.phase ?? "Pending")",
-            remedy: "run `etcd-operator plan \(name.argument)` to see why"
-        )
     }
 }

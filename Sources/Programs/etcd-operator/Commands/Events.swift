@@ -2,7 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Machine
 import MachineOperator
-import MachinePorts
+import Verbs
 
 struct Events: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Verbs
 
 struct Explain: ParsableCommand {
     static let configuration = CommandConfiguration(

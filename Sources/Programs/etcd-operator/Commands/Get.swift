@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Machine
+import Verbs
 
 struct Get: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

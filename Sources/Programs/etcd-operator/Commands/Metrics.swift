@@ -1,10 +1,9 @@
 import ArgumentParser
 import ClusterAPI
-import Machine
 import MachineOperator
-import MachinePorts
 import OperatorMetrics
 import SystemClock
+import Verbs
 
 struct Metrics: ParsableCommand {
     static let configuration = CommandConfiguration(

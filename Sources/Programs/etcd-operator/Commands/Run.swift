@@ -1,11 +1,12 @@
 import ArgumentParser
-import Glibc
+import Libc
 import Logging
 import Machine
 import MachineOperator
 import OperatorMetrics
+import Verbs
 
-struct Run: AsyncParsableCommand {
+struct Run: AsyncParsableCommand, ServiceCommand {
     static let configuration = CommandConfiguration(
         abstract: "Run the operator for the clusters declared in spec files.",
         discussion: """

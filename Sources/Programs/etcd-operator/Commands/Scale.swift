@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import MachineOperator
+import Verbs
 
 struct Scale: ParsableCommand {
     static let configuration = CommandConfiguration(

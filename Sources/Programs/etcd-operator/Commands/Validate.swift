@@ -5,7 +5,7 @@ import Machine
 import MachineOperator
 import Planning
 import StateFiles
-import SystemClock
+import Verbs
 
 struct Validate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,9 @@
 import ArgumentParser
 import BuildCommit
 import ClusterAPI
+import Verbs
 
 struct Version: ParsableCommand {
-    /// `.ci/generate-manifests` copies it into the chart.
-    static let current = "0.3.0"
 
     static let configuration = CommandConfiguration(
         commandName: "version",
@@ -16,7 +15,7 @@ struct Version: ParsableCommand {
     )
 
     func run() {
-        print("etcd-operator \(Version.current)")
+        print("etcd-operator \(Release.current)")
         let kinds = [EtcdCluster.kind, EtcdBackup.kind, UserResource.kind].joined(separator: ", ")
         print("resources     \(EtcdCluster.apiVersion) \(kinds)")
         print("commit        \(buildCommit())")

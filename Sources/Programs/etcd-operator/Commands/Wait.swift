@@ -5,6 +5,7 @@ import DiskIO
 import Machine
 import MachineOperator
 import Planning
+import Verbs
 
 struct Wait: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,6 @@
 import Backup
 import ClusterAPI
+import Verbs
 
 extension Backup: Printable {
     static func headings(wide: Bool) -> [String] {

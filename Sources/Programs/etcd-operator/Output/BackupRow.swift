@@ -3,7 +3,7 @@ import BackupJobs
 import ClusterAPI
 import Controller
 import Machine
-import MachineOperator
+import Verbs
 
 /// A stored backup as `get backups` prints it: the columns of `backup list`, and its cluster.
 struct BackupRow: Printable {

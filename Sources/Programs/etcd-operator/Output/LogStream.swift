@@ -1,3 +1,5 @@
+import Verbs
+
 /// Writes each entry of the operator's log as one line on standard error.
 struct LogStream: TextOutputStream, Sendable {
     func write(_ entry: String) {

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import Machine
+import Verbs
 
 /// The logs of some members as one: by time where the lines say it, each line of several members
 /// with the member's name before it.

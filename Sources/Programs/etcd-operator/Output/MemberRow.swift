@@ -1,7 +1,7 @@
 import ClusterAPI
 import Controller
 import Machine
-import MachineOperator
+import Verbs
 
 /// A member as `get members` prints it. It has the labels of its cluster.
 struct MemberRow: ListedResource {

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Controller
+import Verbs
 
 /// Shows a report on a terminal, with its last lines renewed in place, or as plain lines elsewhere.
 struct RunDisplay {

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import Planning
+import Verbs
 
 /// What `run` tells of an operator at work: lines that stay, and a few that are renewed in place.
 ///

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import Machine
+import Verbs
 
 extension UserResource: ListedResource {
     static func all(

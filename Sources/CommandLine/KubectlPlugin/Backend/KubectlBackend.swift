@@ -1,0 +1,84 @@
+import ArgumentParser
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Verbs
+
+/// A backend that reaches clusters through kubectl.
+protocol KubectlBackend: Backend {}
+
+extension KubectlBackend {
+    static var kind: BackendKind { .kubectl }
+    static var clusterNames: CompletionKind? { nil }
+    static var memberNames: CompletionKind? { nil }
+}
+
+extension Kubectl: KubectlBackend, ClusterSource {
+    func cluster(_ words: [String]) throws -> ServedCluster { try ServedCluster(words, self) }
+
+    func clusterOrMember(_ words: [String]) throws -> (cluster: ServedCluster, member: String?) {
+        if words.isEmpty {
+            let all = try object(["get", ServedCluster.kind])["items"].items
+            if all.count == 1 { return (ServedCluster(object: all[0], self), nil) }
+            throw CommandFailure(
+                .usage,
+                "the namespace has \(all.isEmpty ? "no" : "several") clusters",
+                remedy: all.isEmpty
+                    ? "" : "specify one of \(all.map(\.name).joined(separator: ", "))"
+            )
+        }
+        guard words.count == 1, let names = MemberName(words[0]),
+            !words[0].contains("/") || ResourceKind(names.cluster) != .etcdCluster
+        else { return (try ServedCluster(words, self), nil) }
+        let namesake = words[0].contains("/") ? .null : try get(ServedCluster.kind, words[0])
+        if !namesake.isNull { return (ServedCluster(object: namesake, self), nil) }
+        return (try ServedCluster([names.cluster], self), names.member)
+    }
+}
+
+extension Kubectl: JournalSource {
+    var isWatching: Bool { false }
+
+    func readJournal(
+        of words: [String],
+        warns: Bool,
+        _ show: (ClusterName, [JournalEntry]) -> Bool
+    ) throws {
+        let served = try words.isEmpty ? clusterOrMember([]).cluster : cluster(words)
+        _ = show(served.name, try served.journal())
+    }
+}
+
+/// For the verbs whose local backend can select clusters in more ways than by name.
+struct NamedCluster: KubectlBackend, PlanSource, DescriptionSource, UsageSource {
+    @Argument(help: clusterHelp)
+    var words: [String]
+
+    @OptionGroup var kubectl: Kubectl
+
+    func showPlans(as format: OutputFormat?) throws {
+        let cluster = try kubectl.cluster(words).resource()
+        let reports = [PlanReport(cluster: cluster, operatorID: nil, isLocal: false)]
+        Terminal.standardOutput.write(format?.text(of: reports, asList: false) ?? reports.text)
+    }
+
+    func describe(_ show: ([ClusterDescription]) -> Void) throws {
+        let served = try kubectl.cluster(words)
+        let (cluster, events) = (try served.resource(), try served.events())
+        show([ClusterDescription(cluster, events: events, operatorState: nil)])
+    }
+
+    func showUsage(_ options: UsageOptions) async throws {
+        let served = try kubectl.cluster(words)
+        if options.at != "now" { try served.checkHasStore() }
+        // The parser refuses an empty value after `=`.
+        let arguments =
+            options.counting.filter { $0 != "--prefix=" }
+            + [
+                "--at=\(options.at)", "--limit=\(options.limit)",
+                "--output=\(options.output.rawValue)",
+            ]
+        let shell = WorkPodShell(cluster: served)
+        try await shell.withPod { try shell.run(["usage"], arguments, showsProgress: true) }
+    }
+}

@@ -1,0 +1,118 @@
+import ClusterAPI
+import KubernetesAPI
+import Verbs
+
+/// Runs verbs of the local CLI in a cluster's work Pod, whose volume is a state directory.
+struct WorkPodShell {
+    let cluster: ServedCluster
+
+    private var kubectl: Kubectl { cluster.kubectl }
+
+    /// kubectl exits with the verb's code.
+    ///
+    /// - Parameter verb: Such as `["backup", "list"]`. The cluster's name follows it.
+    func start(
+        _ verb: [String],
+        _ arguments: [String],
+        pipes: ChildProcess.Pipes = .output,
+        showsProgress: Bool = false
+    ) throws -> ChildProcess {
+        var words = ["exec", cluster.workPod]
+        if pipes.contains(.input) { words.append("--stdin") }
+        words += ["--", "etcd-operator"]
+        if showsProgress, Terminal.standardError.isInteractive {
+            words.append(StatusLine.forcingWord)
+        }
+        let options = arguments.prefix { $0 != "--" }
+        words += verb + [cluster.name.name] + options + ["--namespace=\(cluster.name.namespace)"]
+        return try kubectl.start(words + arguments.dropFirst(options.count), pipes: pipes)
+    }
+
+    /// Prints the verb's output as it comes, and exits as it does.
+    func run(_ verb: [String], _ arguments: [String], showsProgress: Bool = false) throws {
+        let child = try start(verb, arguments, showsProgress: showsProgress)
+        try child.printOutput()
+        try check(try child.finish().code, of: verb)
+    }
+
+    func check(_ code: Int32, of verb: [String]) throws {
+        if code == 0 { return }
+        throw CommandFailure(
+            CommandFailure.Code(rawValue: code) ?? .failed,
+            "`\(verb.joined(separator: " "))` failed in pod \(cluster.workPod)"
+        )
+    }
+
+    /// A cluster without a backup store has a work Pod only while an annotation asks for it.
+    func withPod(_ body: () throws -> Void) async throws {
+        if cluster.hasStore { return try body() }
+        let (kubectl, name) = (kubectl, cluster.name.name)
+        let release: @Sendable () -> Void = {
+            do {
+                try kubectl.annotate(name, EtcdCluster.workPodAnnotation, with: .null)
+            } catch {
+                let what = "remove the annotation \(EtcdCluster.workPodAnnotation)"
+                Terminal.standardError.write("warning: cannot \(what): \(error)\n")
+            }
+        }
+        removeWhenInterrupted([], first: release)
+        try kubectl.annotate(
+            name,
+            EtcdCluster.workPodAnnotation,
+            with: "requested by the kubectl plugin"
+        )
+        defer { release() }
+        try await awaitPod()
+        try body()
+    }
+
+    /// Waits until the Pod has the cluster's current record, which the operator sends it.
+    private func awaitPod() async throws {
+        let line = StatusLine()
+        defer { line.end() }
+        line.show("waiting for pod \(cluster.workPod)")
+        let deadline = ContinuousClock.now + .seconds(300)
+        while true {
+            let probe = try start(
+                ["get", "etcdcluster"],
+                ["--output=json"],
+                pipes: [.output, .errors]
+            )
+            let (code, output) = try probe.finish()
+            let text = String(decoding: output, as: UTF8.self)
+            if code == 0, text.contains(EtcdCluster.workPodAnnotation) { return }
+            guard ContinuousClock.now < deadline, !text.contains("(Forbidden)") else {
+                throw CommandFailure(
+                    .failed,
+                    "cannot use pod \(cluster.workPod): \(text.split(separator: "\n").last ?? "")",
+                    remedy: "see the events of \(cluster.name.argument)"
+                )
+            }
+            try await Task.sleep(for: .seconds(1))
+        }
+    }
+}
+
+extension ChildProcess {
+    /// Copies the output to ours, unchanged unless that is a terminal.
+    func printOutput() throws {
+        let terminal = Terminal.standardOutput
+        var pending: [UInt8] = []
+        func flush(_ count: Int) throws {
+            let part = Array(pending.prefix(count))
+            pending.removeFirst(count)
+            let bytes =
+                terminal.isInteractive
+                ? terminal.rendered(String(decoding: part, as: UTF8.self)) : part
+            if terminal.write(bytes: bytes) { return }
+            terminate()
+            throw CommandFailure(.failed, "cannot write to standard output")
+        }
+        while let part = try read() {
+            pending += part
+            // Stopping at a line feed avoids splitting a character.
+            if let end = pending.lastIndex(of: 0x0A) { try flush(end + 1) }
+        }
+        try flush(pending.count)
+    }
+}

@@ -1,0 +1,34 @@
+package import ArgumentParser
+
+/// Help for the argument that names a cluster.
+package let clusterHelp = ArgumentHelp(
+    "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
+    valueName: "cluster"
+)
+
+/// Help for a cluster argument that may be omitted when the namespace has only one cluster.
+let optionalClusterHelp = ArgumentHelp(
+    "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
+    discussion: "May be omitted if the namespace has only one cluster.",
+    valueName: "cluster"
+)
+
+/// The same where other positional arguments follow.
+package let clusterNameHelp = ArgumentHelp("The cluster: NAME or etcdcluster/NAME.")
+
+/// Help for the argument of `logs`.
+package let logSourceHelp = ArgumentHelp(
+    "MEMBER, CLUSTER, CLUSTER/MEMBER, member/MEMBER or etcdcluster/CLUSTER."
+)
+
+let momentHelp = ArgumentHelp(
+    """
+    A backup, a timeline, or latest. With spec.backup.continuous, also a revision, an RFC 3339 \
+    time, or NAME+N (N revisions after backup NAME).
+    """,
+    valueName: "point-in-time"
+)
+
+func momentOrNowHelp(_ valueName: String) -> ArgumentHelp {
+    ArgumentHelp("\(momentHelp.abstract) Use now for the running cluster.", valueName: valueName)
+}

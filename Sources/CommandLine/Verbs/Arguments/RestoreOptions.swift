@@ -1,0 +1,139 @@
+package import ArgumentParser
+package import ClusterAPI
+package import Controller
+import SystemClock
+
+/// What `restore` goes back to.
+package struct RestoreOptions: ParsableArguments {
+    package init() {}
+
+    @Option(
+        help: """
+            A backup or timeline from `backup list`, or latest for the newest saved state. With \
+            spec.backup.continuous, also NAME+N (N revisions after backup NAME).
+            """
+    )
+    package var to = "latest"
+
+    @Option(
+        help: "Restore to this RFC 3339 time. Requires spec.backup.continuous at that time.",
+        transform: moment
+    )
+    package var time: Timestamp?
+
+    @Option(help: "Restore to this revision. Requires spec.backup.continuous at that revision.")
+    package var revision: Int64?
+
+    @Option(
+        help: """
+            Restore from a snapshot file (plain, gzip, zlib, zstd or zip), from standard input \
+            (-), or on one machine from the directory of a stopped member.
+            """,
+        completion: .file()
+    )
+    package var fromFile: String?
+
+    @Option(help: "Restore from the snapshot file at this URL.")
+    package var fromUrl: String?
+
+    @Option(
+        help: """
+            Restore only the keys with this prefix, without downtime and after a backup. Requires \
+            --time, --revision, or --to with a backup name.
+            """
+    )
+    package var onlyPrefix: String?
+
+    @Flag(help: "Restore the data that the last restore replaced.")
+    package var undo = false
+
+    @Flag(
+        help: """
+            Allow a point-in-time restore even if users or roles changed after the preceding full \
+            backup. Users and roles are restored as of that backup.
+            """
+    )
+    package var allowOldUsers = false
+
+    @Option(help: "A unique ID for this restore. Default: generated from the current time.")
+    package var id: String?
+
+    @Flag(help: "Show what the restore would do, without changing anything.")
+    package var plan = false
+
+    private static func moment(_ text: String) throws -> Timestamp {
+        if let time = Timestamp(text) { return time }
+        throw ValidationError("expected a time such as 2026-11-22T10:15:00Z, not \(text)")
+    }
+
+    package func validate() throws {
+        if time != nil || revision != nil {
+            guard time == nil || revision == nil, fromFile == nil, fromUrl == nil, !undo else {
+                throw ValidationError(
+                    "--time and --revision cannot be used with each other, or with --from-file, "
+                        + "--from-url or --undo"
+                )
+            }
+            guard goal.distance == nil else {
+                throw ValidationError(
+                    "--to \(to) already selects a revision; omit --time and --revision"
+                )
+            }
+        }
+        if let onlyPrefix { try validate(onlyPrefix) }
+        guard fromFile != "" else { throw ValidationError("--from-file must not be empty") }
+        let sources = [fromFile != nil, fromUrl != nil, undo, to != "latest"].count { $0 }
+        guard sources > 1 else { return }
+        throw ValidationError("--to, --from-file, --from-url and --undo are mutually exclusive")
+    }
+
+    private func validate(_ prefix: String) throws {
+        // As where a variable of a script is not set.
+        guard !prefix.isEmpty else {
+            throw ValidationError("--only-prefix must not be empty; omit it to restore all keys")
+        }
+        guard fromFile == nil, fromUrl == nil, !undo, id == nil else {
+            throw ValidationError(
+                "--only-prefix cannot be used with --from-file, --from-url, --undo or --id"
+            )
+        }
+        // With spec.backup.continuous the latest is a moment ago, and has the accident too.
+        guard time != nil || revision != nil || to != "latest" else {
+            throw ValidationError(
+                "--only-prefix requires --time, --revision, or --to with a backup name"
+            )
+        }
+    }
+
+    /// What --to, --time and --revision name.
+    package var goal: PointInTime {
+        var goal = PointInTime(backup: to)
+        (goal.wanted.time, goal.wanted.revision) = (time, revision)
+        if allowOldUsers { goal.wanted.allowsOldUsers = true }
+        return goal
+    }
+
+    /// Throws if an option that is about editing the spec comes with --only-prefix, which edits
+    /// none.
+    package func checkEditsSpec(if isGiven: Bool, _ option: String) throws {
+        guard isGiven, onlyPrefix != nil else { return }
+        throw ValidationError(
+            "--only-prefix cannot be used with \(option); use --plan to preview it"
+        )
+    }
+
+    package func newID() -> String {
+        let digits = Timestamp(seconds: wallNow().seconds).description.filter(\.isNumber)
+        return id ?? "\(undo ? "undo" : "restore")-\(digits)"
+    }
+
+}
+
+extension ClusterSpec.Restore {
+    /// As `spec.restore` is written.
+    package var tree: FieldTree {
+        var cluster = EtcdCluster(metadata: Metadata(name: ""))
+        cluster.spec.restore = self
+        return cluster.tree["spec"]?["restore"] ?? FieldTree(.null)
+    }
+}

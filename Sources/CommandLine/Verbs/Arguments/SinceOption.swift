@@ -1,0 +1,38 @@
+package import ArgumentParser
+package import ClusterAPI
+import SystemClock
+
+/// From when on lines and events are shown.
+package struct SinceOption: ParsableArguments {
+    package init() {}
+
+    @Option(
+        help: ArgumentHelp(
+            "Only show entries newer than this duration, such as 90s, 10m or 2h.",
+            valueName: "duration"
+        )
+    )
+    package var since: String?
+
+    package func validate() throws {
+        _ = try age
+    }
+
+    package var age: Duration? {
+        get throws { try since.map { try duration($0, option: "--since") } }
+    }
+
+    /// The moment, counted from now; nil when all is wanted.
+    package var start: Timestamp? {
+        get throws { try age.map { wallNow().advanced(by: .zero - $0) } }
+    }
+}
+
+/// A duration that was given to an option.
+package func duration(_ text: String, option: String) throws -> Duration {
+    do throws(ValueError) {
+        return try Duration(parsing: text)
+    } catch {
+        throw ValidationError("\(option): expected \(error.expected), found \"\(text)\"")
+    }
+}

@@ -1,0 +1,63 @@
+package import ClusterAPI
+package import EtcdAdmin
+package import Planning
+
+/// A backend for the verbs that take one cluster, and the same arguments everywhere.
+package protocol ClusterSource: Backend {
+    associatedtype Cluster: ClusterHandle
+
+    /// - Parameter words: `NAME`, `KIND NAME` or `KIND/NAME`.
+    func cluster(_ words: [String]) throws -> Cluster
+
+    /// Also takes a member's name, or no word if the namespace has one cluster. A cluster has
+    /// priority over a member of the same name.
+    func clusterOrMember(_ words: [String]) throws -> (cluster: Cluster, member: String?)
+}
+
+/// A cluster that a backend has found.
+package protocol ClusterHandle {
+    var name: ClusterName { get }
+
+    /// The cluster with its status.
+    func resource() throws -> EtcdCluster
+
+    /// Runs `body` with the URLs at which this machine reaches the members, and the root role.
+    func connect(
+        to members: [MemberStatus],
+        of cluster: EtcdCluster,
+        _ body: (_ urls: [String], ClusterAccess) async throws -> Void
+    ) async throws
+
+    /// Returns a function that gives the Pod behind an address, as `NAMESPACE/NAME`.
+    func podFinder() -> (_ address: String) throws -> String?
+
+    /// Runs a program with etcdctl's variables for these client URLs. Exits if the program fails.
+    func execute(_ call: ProgramCall, at urls: [String], of cluster: EtcdCluster) async throws
+
+    /// Asks the operator to replace a member, and returns once it has been removed.
+    func replace(_ member: String, id: EtcdMemberID) async throws
+
+    /// The EtcdUser of this name, which may be another cluster's.
+    func user(named name: String) throws -> UserResource?
+
+    /// By file name; empty until the operator has written them.
+    func credentials(of user: UserResource) throws -> [String: String]
+
+    func usesTLS(_ spec: ClusterSpec) throws -> Bool
+
+    /// The TLS files for applications, by name. Throws `noCertificates` until there are some.
+    func clientFiles() async throws -> [String: String]
+
+    /// Nil if the operator has none.
+    func rootPassword(_ spec: ClusterSpec) throws -> String?
+}
+
+extension ClusterHandle {
+    package var noCertificates: CommandFailure {
+        CommandFailure(
+            .failed,
+            "\(name.argument) has no certificates yet",
+            remedy: "run `etcd-operator describe \(name.argument)` to see why"
+        )
+    }
+}

@@ -1,0 +1,241 @@
+package import ArgumentParser
+
+/// A cluster's backups. Each method prints its own result.
+///
+/// A moment is a point in time as the user typed it. Except to `verify`, it may be `now`.
+package protocol BackupSource: Backend {
+    associatedtype Creator: BackupCreator
+    associatedtype Verifier: BackupVerifier
+
+    /// The hidden subcommands that the operator runs as jobs.
+    static var jobs: [any ParsableCommand.Type] { get }
+
+    func list(includingDeleted: Bool, _ output: OutputOptions) throws
+    func describe(_ backup: String) throws
+    func delete(_ backup: String, undo: Bool) throws
+    func show(_ key: String, at moment: String) async throws
+    func compare(_ from: String, _ to: String, prefix: String, asJSON: Bool) async throws
+    func exportToStandardOutput(_ moment: String) async throws
+
+    /// The file or directory in which an export to `path` is unfinished.
+    func workPath(of path: String) -> String
+
+    /// Prints nothing, and returns the name of what it has exported.
+    func export(_ moment: String, to path: String) async throws -> String
+}
+
+package protocol BackupCreator: Backend {
+    func create(takingOver: Bool) async throws
+}
+
+package protocol BackupVerifier: Backend {
+    func verify(_ moment: String, withDrill: Bool) async throws
+}
+
+package struct BackupCommand<Source: BackupSource>: ParsableCommand {
+    package static var configuration: CommandConfiguration {
+        Source.kind.command(
+            "backup",
+            "Create, inspect, verify and delete backups.",
+            """
+            spec.backup sets a cluster's backup store, schedule and retention. To restore a \
+            backup, use `etcd-operator restore`.
+
+            [local]
+            These commands do not need a running operator. All except `create` also work without \
+            the state directory: pass the cluster's spec file with --filename.
+
+            [kubectl]
+            All but a plain `create` run in the cluster's work Pod, and require permission to \
+            create pods/exec.
+
+            EXAMPLES
+              # Take a backup now, then list all backups
+              etcd-operator backup create quickstart
+              etcd-operator backup list quickstart
+
+              # Save the latest backup as an etcd snapshot file
+              etcd-operator backup export quickstart latest quickstart.db
+            """,
+            subcommands: [
+                BackupCreate<Source.Creator>.self, BackupList<Source>.self,
+                BackupDescribe<Source>.self, BackupVerify<Source.Verifier>.self,
+                BackupExport<Source>.self, BackupCat<Source>.self, BackupDiff<Source>.self,
+                BackupDelete<Source>.self,
+            ] + Source.jobs
+        )
+    }
+
+    package init() {}
+}
+
+struct BackupCreate<Source: BackupCreator>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        Source.kind.command(
+            "create",
+            "Take a full backup now.",
+            """
+            Takes a snapshot from a follower, compares its hash with another member's, and writes \
+            it to the backup store. The backup counts only after it has been read back and \
+            verified. Older backups are then pruned according to spec.backup.retention.
+
+            [kubectl]
+            Creates an EtcdBackup and waits until the backup is taken. A timeout does not cancel it.
+
+            EXAMPLES
+              # Take a backup
+              etcd-operator backup create quickstart
+
+            [local]
+              # Take a backup and print its name
+              etcd-operator backup create quickstart -o json | jq -r .name
+            """
+        )
+    }
+
+    @OptionGroup var source: Source
+
+    @Flag(
+        help: """
+            Take ownership of a backup location that another operator last wrote to, or that was \
+            emptied. Use only if no other operator still backs up this cluster.
+            """
+    )
+    var takeOver = false
+
+    func run() async throws { try await source.create(takingOver: takeOver) }
+}
+
+struct BackupList<Source: BackupSource>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        Source.kind.command(
+            "list",
+            "List a cluster's backups, oldest first.",
+            """
+            Lists the full backups in the cluster's backup stores. Gaps and unreadable segments \
+            in the delta log are reported on standard error. So is the origin of each timeline, \
+            once a restore, a recovery or a promotion has begun one.
+
+            EXAMPLES
+              # List backups
+              etcd-operator backup list quickstart
+
+            [local]
+              # List backups when only the spec file and the backup store are left
+              etcd-operator backup list quickstart -f quickstart.yaml
+
+              # Include deleted backups, as JSON
+              etcd-operator backup list quickstart --deleted -o json
+            """,
+            aliases: ["ls"]
+        )
+    }
+
+    @OptionGroup var source: Source
+
+    @Flag(help: "Include deleted backups that can still be recovered.")
+    var deleted = false
+
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws { try source.list(includingDeleted: deleted, output) }
+}
+
+struct BackupDescribe<Source: BackupSource>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        Source.kind.command(
+            "describe",
+            "Show the details of a backup.",
+            """
+            Shows the backup's revision, hash, size, source member and encryption key ID, and the \
+            cluster's spec at the time of the backup.
+
+            EXAMPLES
+              # Describe the latest backup
+              etcd-operator backup describe quickstart latest
+            """
+        )
+    }
+
+    @OptionGroup var source: Source
+
+    @Argument(help: "A backup name from `backup list`, or latest.")
+    var backup: String
+
+    func run() async throws { try source.describe(backup) }
+}
+
+struct BackupVerify<Source: BackupVerifier>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        Source.kind.command(
+            "verify",
+            "Verify that a backup or point in time can be restored.",
+            """
+            Reads and checks the full backup and any delta log segments that a restore would need. \
+            A damaged backup or segment is no longer counted as usable until it passes \
+            verification again. Verifying latest fails if the delta log has a gap after the newest \
+            full backup.
+
+            With --restore, also runs a restore drill: restores the data into a temporary member \
+            that serves no clients, compares its HashKV and key count, tests a write, and reports \
+            the time taken. The cluster is not changed. Set spec.backup.verify.schedule to run \
+            drills on a schedule.
+
+            EXAMPLES
+              # Verify the latest backup
+              etcd-operator backup verify quickstart latest
+
+              # Run a restore drill for a point in time
+              etcd-operator backup verify quickstart 2026-11-22T10:15:00Z --restore
+
+            [local]
+              # Run a restore drill with only the spec file and the backup store
+              etcd-operator backup verify quickstart latest --restore -f quickstart.yaml
+            """
+        )
+    }
+
+    @OptionGroup var source: Source
+    @Argument(help: momentHelp) var moment = "latest"
+    @Flag(help: "Also run a restore drill.") var restore = false
+
+    func run() async throws { try await source.verify(moment, withDrill: restore) }
+}
+
+struct BackupDelete<Source: BackupSource>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        Source.kind.command(
+            "delete",
+            "Delete a backup.",
+            """
+            Use --undo within 24 hours to recover it. An unusable backup is removed immediately \
+            and cannot be recovered. Deleting a backup that is missing from the backup store stops \
+            the operator from reporting it.
+
+            EXAMPLES
+              # Delete a backup
+              etcd-operator backup delete quickstart full-20261122-101500-1f2e3d4c
+
+              # Recover it
+              etcd-operator backup delete quickstart full-20261122-101500-1f2e3d4c --undo
+            """
+        )
+    }
+
+    @OptionGroup var source: Source
+
+    @Argument(help: "A backup name from `backup list`, or latest.")
+    var backup: String
+
+    @Flag(help: "Recover a backup that was deleted within the last 24 hours.")
+    var undo = false
+
+    func validate() throws {
+        guard undo, backup == "latest" else { return }
+        throw ValidationError(
+            "--undo requires a backup name, not latest; see `backup list --deleted`"
+        )
+    }
+
+    func run() async throws { try source.delete(backup, undo: undo) }
+}

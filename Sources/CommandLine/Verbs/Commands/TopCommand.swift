@@ -1,0 +1,116 @@
+package import ArgumentParser
+import ClusterAPI
+import EtcdAdmin
+import EtcdClient
+import EtcdProto
+import NIOPosix
+
+package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
+    package static var configuration: CommandConfiguration {
+        Source.kind.command(
+            "top",
+            "Show which clients keep a cluster busy.",
+            """
+            Lists clients by user and address, summed over the members. Rates cover the last \
+            5 to 10 seconds. TIME/S is the duration of a client's requests per second, and \
+            PREFIX is where it works most. In a terminal, the table refreshes every 2 seconds.
+
+            Needs the embedded engine, and the root role if the cluster uses authentication.
+
+            EXAMPLES
+              # Find who causes the load
+              etcd-operator top quickstart
+              # Find who holds the most watches, for a script
+              etcd-operator top quickstart --sort-by watches --limit 1 -o json
+            """
+        )
+    }
+
+    @Argument(help: clusterHelp, completion: Source.clusterNames)
+    var words: [String]
+
+    @Option(help: "The column to sort by. Default: each client's largest share of any column.")
+    var sortBy: ClientRow.Column?
+
+    @Option(help: "How many clients to list; 0 lists all.")
+    var limit: UInt32 = 20
+
+    @Flag(help: "Print one table, even in a terminal.")
+    var once = false
+
+    @OptionGroup var output: OutputOptions
+
+    @OptionGroup var source: Source
+
+    package init() {}
+
+    package func run() async throws {
+        let found = try source.cluster(words)
+        let cluster = try found.resource()
+        try await found.connect(to: try Self.members(of: cluster), of: cluster) { urls, access in
+            try await show(at: urls, access, podAt: found.podFinder())
+        }
+    }
+
+    /// The members that may have clients.
+    private static func members(of cluster: EtcdCluster) throws -> [MemberStatus] {
+        if case .etcd = cluster.spec.engine {
+            throw CommandFailure(
+                .unsafe,
+                "top needs the embedded engine, and \(cluster.name.argument) runs upstream etcd",
+                remedy: "set spec.engine.type to embedded"
+            )
+        }
+        let members = (cluster.status?.members ?? [])
+            .filter { $0.role != .learner && $0.health != .stopped }
+        if !members.isEmpty { return members }
+        throw CommandFailure(.failed, "\(cluster.name.argument) has no running member")
+    }
+
+    private func show(
+        at urls: [String],
+        _ access: ClusterAccess,
+        podAt: (_ address: String) throws -> String?
+    ) async throws {
+        let clients = urls.map {
+            access.client(of: $0, group: MultiThreadedEventLoopGroup.singleton)
+        }
+        let refreshes = Terminal.standardOutput.isInteractive && output.format.isTable && !once
+        let interruption = refreshes ? Interruption() : nil
+        repeat {
+            let (responses, failures) = await Self.ask(clients)
+            guard !responses.isEmpty else {
+                throw CommandFailure(.failed, failures.joined(separator: "; "))
+            }
+            let all = ClientRow.ranked(responses, by: sortBy)
+            var rows = Array(all.prefix(limit == 0 ? .max : Int(limit)))
+            for position in rows.indices { rows[position].pod = try podAt(rows[position].address) }
+            if refreshes { Terminal.standardOutput.write(bytes: Array("\u{1B}[H\u{1B}[J".utf8)) }
+            Terminal.standardOutput.write(output.text(of: rows, asList: true))
+            if rows.count < all.count {
+                let rest = all.count - rows.count
+                Terminal.standardError.write("note: \(rest) more; --limit 0 lists all\n")
+            }
+            for failure in failures {
+                Terminal.standardError.write(
+                    "warning: a member's clients are missing: \(failure)\n"
+                )
+            }
+        } while await interruption?.comes(within: .seconds(2)) == false
+        for client in clients { await client.close() }
+    }
+
+    private static func ask(_ clients: [EtcdClient]) async -> ([TopResponse], failures: [String]) {
+        var (responses, failures) = ([TopResponse](), [String]())
+        for client in clients {
+            do throws(EtcdClientError) {
+                responses.append(try await client.top())
+            } catch {
+                let isOther = error.isOfUnknownCall
+                let advice = "\(client.endpoint) runs upstream etcd or an older etcd-member"
+                failures.append(isOther ? advice : error.description)
+            }
+        }
+        return (responses, failures)
+    }
+}

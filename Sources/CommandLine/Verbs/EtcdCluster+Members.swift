@@ -1,0 +1,24 @@
+package import ClusterAPI
+
+extension EtcdCluster {
+    package func member(named member: String) throws -> MemberStatus {
+        let members = status?.members ?? []
+        if let found = members.first(where: { $0.name == member }) { return found }
+        let names = members.map(\.name).joined(separator: ", ")
+        throw CommandFailure(
+            .notFound,
+            "\(name.name) has no member \(member)",
+            remedy: names.isEmpty ? "" : "specify one of \(names)"
+        )
+    }
+
+    /// The client URLs, or why there are none.
+    package func publishedEndpoints() throws -> [String] {
+        if let endpoints = status?.endpoints, !endpoints.isEmpty { return endpoints }
+        throw CommandFailure(
+            .failed,
+            "\(name.argument) has no endpoints yet: its phase is \(status?.phase ?? "Pending")",
+            remedy: "run `etcd-operator plan \(name.argument)` to see why"
+        )
+    }
+}

@@ -1,0 +1,60 @@
+import Dispatch
+import Libc
+import Synchronization
+
+/// The signals that ask the program to end, as something to wait for in place of their sudden
+/// effect.
+///
+/// Only the first is held back: a second one ends the program at once, as an impatient user wants.
+package struct Interruption: Sendable {
+    private let signals: AsyncStream<Int32>
+    private let arrival = Arrival()
+
+    private final class Arrival: Sendable {
+        let hasCome = Atomic(false)
+    }
+
+    /// From here on SIGINT, SIGTERM and SIGHUP no longer kill the program. A signal that it was
+    /// started to ignore, as `nohup` does with SIGHUP, stays ignored.
+    package init() {
+        let (signals, continuation) = AsyncStream.makeStream(
+            of: Int32.self,
+            bufferingPolicy: .bufferingOldest(1)
+        )
+        self.signals = signals
+        let numbers = [SIGINT, SIGTERM, SIGHUP].filter { !Interruption.ignore($0) }
+        for number in numbers {
+
+            let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
+            source.setEventHandler { [arrival] in
+                arrival.hasCome.store(true, ordering: .relaxed)
+                for number in numbers { _ = signal(number, SIG_DFL) }
+                continuation.yield(number)
+                // The handler keeps its source alive, for as long as the program runs.
+                withExtendedLifetime(source) {}
+            }
+            source.resume()
+        }
+    }
+
+    /// Returns when the first signal has come, or when the task is cancelled.
+    package func first() async {
+        for await _ in signals { return }
+    }
+
+    /// Waits for a signal, but no longer than this. Unlike a canceled `first`, it can be repeated.
+    func comes(within time: Duration) async -> Bool {
+        let end = ContinuousClock.now + time
+        while !arrival.hasCome.load(ordering: .relaxed) {
+            guard .now < end else { return false }
+            // A canceled task ends as if it was interrupted.
+            guard (try? await Task.sleep(for: .milliseconds(50))) != nil else { break }
+        }
+        return true
+    }
+
+    /// Ignores a signal, which Dispatch still sees. Returns whether it was ignored before.
+    private static func ignore(_ number: Int32) -> Bool {
+        unsafe unsafeBitCast(signal(number, SIG_IGN), to: Int.self) == 1
+    }
+}

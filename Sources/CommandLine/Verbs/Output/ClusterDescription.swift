@@ -1,0 +1,240 @@
+package import ClusterAPI
+import PlainText
+import Planning
+
+/// Everything known of one cluster, for people.
+package struct ClusterDescription {
+    package let cluster: EtcdCluster
+    package let events: [Event]
+    /// The local operator's process. Nil on Kubernetes, which has no process IDs or port slots.
+    let operatorState: String?
+    private let layout = Layout(width: Terminal.standardOutput.columns)
+    /// Events shown; `events` has them all.
+    private let maxEvents = 12
+
+    package init(_ cluster: EtcdCluster, events: [Event], operatorState: String?) {
+        self.cluster = cluster
+        self.events = events
+        self.operatorState = operatorState
+    }
+
+    package var text: String {
+        [
+            heading, conditions, warnings, members, plan, backups, restores, dataLoss, spec,
+            happenings,
+        ]
+        .filter { !$0.isEmpty }.joined(separator: "\n")
+    }
+
+    private var heading: String {
+        let status = cluster.status
+        let presence: String = operatorState.map { layout.pair("Operator", $0) } ?? ""
+        return [
+            layout.pair("Name", cluster.metadata.name),
+            layout.pair("Namespace", cluster.metadata.namespace),
+            layout.pair("UID", cluster.metadata.uid),
+            layout.pair("Labels", list(cluster.metadata.labels)),
+            layout.pair("Annotations", list(cluster.metadata.annotations)),
+            layout.pair("Status", status?.phase ?? "Pending"),
+            layout.pair("Ready", "\(cluster.readiness) members"),
+            layout.pair("Cluster ID", status?.clusterID ?? ""),
+            layout.pair("Incarnation", status.map { "\($0.incarnation)" } ?? ""),
+            layout.pair("Leader", status?.leader ?? ""),
+            layout.pair("Revision", status?.revision.map { "\($0)" } ?? ""),
+            layout.pair("Version", status?.version ?? ""),
+            layout.pair("DB size", status?.dbSize.map { Quantity(bytes: $0).rounded } ?? ""),
+            layout.pair("Generation", cluster.generations),
+            layout.pair("Last change", status.map { "\($0.updated)" } ?? "never"),
+            presence,
+            layout.pair("Endpoints", status?.endpoints ?? []),
+            tls,
+            auth,
+        ].joined()
+    }
+
+    private var tls: String {
+        guard let tls = cluster.status?.tls else { return "" }
+        let until: String = tls.expiresAt.map { ", valid until \($0)" } ?? ""
+        var lines = [tls.mode.rawValue + until]
+        if let rotation = tls.rotation { lines.append(rotation) }
+        return layout.pair("TLS", lines)
+    }
+
+    private var auth: String {
+        guard let auth = cluster.status?.auth else { return "" }
+        let state = auth.enabled ? "enabled" : "disabled"
+        return layout.pair("Auth", auth.managed ? state : state + " (not managed by the operator)")
+    }
+
+    private var conditions: String {
+        guard let conditions = cluster.status?.conditions, !conditions.isEmpty else { return "" }
+        return layout.section("Conditions", Table(conditions))
+    }
+
+    private var warnings: String {
+        guard let warnings = cluster.status?.warnings else { return "" }
+        let lines = warnings.map { "\($0.escapingControls())\n" }
+        return layout.section("Spec warnings", lines.joined())
+    }
+
+    /// One paragraph for each, since all that is known of a member is wider than a screen.
+    private var members: String {
+        guard let members = cluster.status?.members, !members.isEmpty else { return "" }
+        return layout.section("Members", members.map(paragraph).joined())
+    }
+
+    private func paragraph(_ member: MemberStatus) -> String {
+        let inner = layout.inner.inner
+        let since = Timestamp(seconds: member.since.seconds)
+        let process = member.processID.map { "process \($0)" } ?? "no process"
+        let restarts = counted(member.restarts, "restart")
+        let activity: String = operatorState == nil ? restarts : "\(process), \(restarts)"
+        let slot: String = operatorState == nil ? "" : ", port slot \(member.slot)"
+        var facts = ["revision \(member.revision.map { "\($0)" } ?? "unknown")"]
+        if let size = member.dbSize { facts.append(Quantity(bytes: size).rounded) }
+        if let version = member.version { facts.append("version \(version)") }
+        var lines = [
+            inner.pair(
+                "State",
+                "\(member.role.rawValue), \(member.health.rawValue) since \(since)"
+            ),
+            inner.pair("Process", activity),
+            inner.pair("Data", facts.joined(separator: ", ")),
+            inner.pair("ID", "\(member.id ?? "unknown")\(slot)"),
+            inner.pair("Client URL", member.clientURL),
+            inner.pair("Peer URL", member.peerURL),
+        ]
+        if !member.message.isEmpty { lines.append(inner.pair("Message", member.message)) }
+        return layout.section(member.name, lines.joined())
+    }
+
+    private var plan: String {
+        guard let plan = cluster.status?.plan else { return "" }
+        return layout.section("Plan", plan.text(layout.inner))
+    }
+
+    private var backups: String {
+        guard let backup = cluster.status?.backup else { return "" }
+        let inner = layout.inner
+        var newest = backup.last ?? "none"
+        if let revision = backup.revision, let time = backup.time {
+            newest += ", revision \(revision), taken at \(Timestamp(seconds: time.seconds))"
+        }
+        var lines = [
+            inner.pair("Store", backup.store), inner.pair("Count", "\(backup.count)"),
+            inner.pair("Latest", newest),
+        ]
+        if let recoverable = backup.recoverable {
+            // Of what was before the log there are the backups only.
+            let first = backup.log?.first ?? 0
+            let isPartial = first > recoverable.from.revision
+            let every = isPartial ? "; every revision from \(first) onward" : ""
+            lines.append(inner.pair("Restorable", "\(recoverable)\(every)"))
+        }
+        if let next = backup.next {
+            lines.append(inner.pair("Next", "\(Timestamp(seconds: next.seconds))"))
+        }
+        if let secondary = backup.secondary {
+            var text = "\(secondary.store), \(counted(secondary.count, "backup"))"
+            if let last = secondary.last { text += ", latest \(last)" }
+            if let since = secondary.behindSince {
+                text += "; behind since \(Timestamp(seconds: since.seconds))"
+            }
+            if let message = secondary.message { text += "; failing: \(message)" }
+            lines.append(inner.pair("Secondary", text))
+        }
+        if let underWay = backup.underWay { lines.append(inner.pair("In progress", underWay)) }
+        if let message = backup.message { lines.append(inner.pair("Message", message)) }
+        return layout.section("Backups", lines.joined())
+    }
+
+    private var dataLoss: String {
+        guard let loss = cluster.status?.lastDataLoss else { return "" }
+        let time = Timestamp(seconds: loss.time.seconds).description
+        return layout.section("Last data loss", layout.inner.pair(time, loss.summary))
+    }
+
+    private var restores: String {
+        guard let status = cluster.status else { return "" }
+        var shown = status.restores ?? []
+        // One that has not begun is in no list yet.
+        if let last = status.restore, last.id != shown.first?.id { shown.insert(last, at: 0) }
+        guard !shown.isEmpty else { return "" }
+        var table = Table(["ID", "PHASE", "TIME", "TOOK", "REVISION", "MESSAGE"])
+        for restore in shown {
+            table.add([
+                restore.id, restore.phase.rawValue,
+                Timestamp(seconds: restore.time.seconds).description,
+                restore.seconds.map { Duration.seconds($0).text } ?? "",
+                restore.revision.map { "\($0)" } ?? "", restore.message,
+            ])
+        }
+        return layout.section("Restores", table.text(within: layout.inner.width))
+    }
+
+    private var spec: String {
+        var shown = cluster
+        // What people show to others must not let them in: the rest of the URL may be a secret.
+        if let url = shown.spec.restore?.url {
+            shown.spec.restore?.url = url.withoutURLSecrets
+        }
+        // On Kubernetes, where no local operator watches, these fields hold unused defaults.
+        let fields = shown.tree["spec"]?.fields.filter {
+            $0.key != "network" || operatorState != nil
+        }
+        return layout.section("Spec", FieldTree(.map(fields ?? [])).yaml)
+    }
+
+    private var happenings: String {
+        guard !events.isEmpty else { return layout.section("Events", "none\n") }
+        var table = Table(["TIME", "TYPE", "REASON", "MESSAGE"])
+        for event in events.suffix(maxEvents) {
+            let time = Timestamp(seconds: event.time.seconds).description
+            table.add([time, event.type.rawValue, event.reason, event.repeated])
+        }
+        let older = events.count - min(events.count, maxEvents)
+        let command =
+            operatorState == nil ? "kubectl events --for etcdcluster/" : "etcd-operator events "
+        let more =
+            older == 0 ? "" : "\(older) older not shown; see \(command)\(cluster.name.argument)\n"
+        return layout.section("Events", table.text(within: layout.inner.width) + more)
+    }
+
+    private func list(_ entries: [String: String]) -> String {
+        entries.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+            .joined(separator: ", ")
+    }
+}
+
+extension EtcdCluster {
+    /// The generation of the spec, and which one the status speaks of if that is another.
+    var generations: String {
+        let observed = status?.observedGeneration ?? 0
+        let current = metadata.generation
+        return observed == current ? "\(current)" : "\(current) (observed: \(observed))"
+    }
+}
+
+extension Table {
+    package init(_ conditions: [Condition]) {
+        self.init(["TYPE", "STATUS", "SINCE", "REASON", "MESSAGE"])
+        for condition in conditions {
+            let since = Timestamp(seconds: condition.lastTransitionTime.seconds).description
+            add([
+                condition.type.rawValue, condition.status.rawValue, since, condition.reason,
+                condition.message,
+            ])
+        }
+    }
+}
+
+extension PlanStatus {
+    package func text(_ layout: Layout) -> String {
+        var lines = layout.pair("Next", next ?? "none") + layout.pair("Reason", reason)
+        if let waitingFor { lines += layout.pair("Waiting for", waitingFor) }
+        if let blockedBy { lines += layout.pair("Blocked by", blockedBy) }
+        if let jobs { lines += layout.pair("Backup jobs", jobs.joined(separator: "; ")) }
+        for action in objects ?? [] { lines += layout.pair("Pod or PVC", action) }
+        return lines
+    }
+}

@@ -1,0 +1,50 @@
+import ClusterAPI
+import Planning
+
+extension EtcdCluster: Printable {
+    package static func headings(wide: Bool) -> [String] {
+        let basic = [
+            "NAME", "READY", "STATUS", "LEADER", "REVISION", "DB SIZE", "VERSION",
+        ]
+        return wide ? basic + ["ENGINE", "CLUSTER ID", "ENDPOINTS"] : basic
+    }
+
+    package func cells(wide: Bool) -> [String] {
+        let basic = [
+            metadata.name, readiness, standing,
+            status?.leader ?? "", status?.revision.map { "\($0)" } ?? "",
+            status?.dbSize.map { Quantity(bytes: $0).rounded.replacing(" ", with: "") } ?? "",
+            status?.version ?? "",
+        ]
+        guard wide else { return basic }
+        let engine =
+            switch spec.engine {
+            case .embedded: "embedded"
+            case .etcd(_, let binary, let image): image ?? binary
+            }
+        let endpoints = status?.endpoints.joined(separator: ",") ?? ""
+        return basic + [engine, status?.clusterID ?? "", endpoints]
+    }
+
+    package var namespace: String { metadata.namespace }
+
+    package var reference: String { "etcdcluster/\(metadata.name)" }
+
+    /// The phase, with what it does not say: `Running,SpecRejected`, `Recovering,NoQuorum`.
+    var standing: String {
+        guard let status else { return "Pending" }
+        let phase = Planning.Plan.Phase(rawValue: status.phase)
+        guard [.running, .recovering, .scaling, .rollingOut].contains(phase) else {
+            return status.phase
+        }
+        let quorum = status.condition(.quorumHealthy)
+        if let quorum, quorum.status == .false { return "\(status.phase),\(quorum.reason)" }
+        guard phase == .running, let ready = status.condition(.ready), ready.status == .false,
+            ready.reason != status.phase
+        else { return status.phase }
+        return "\(status.phase),\(ready.reason)"
+    }
+
+    /// Members that serve, of those that are wanted.
+    var readiness: String { "\(status?.readyReplicas ?? 0)/\(spec.replicas)" }
+}

@@ -1,0 +1,160 @@
+import ClusterAPI
+import Libc
+package import Synchronization
+
+/// Where output goes, and whether a person watches it.
+package struct Terminal: Sendable {
+    package static let standardOutput = Terminal(descriptor: 1)
+    package static let standardError = Terminal(descriptor: 2)
+
+    /// The raw value is the colour's marker in `styles`.
+    package enum Colour: Character, Sendable {
+        case red = "\u{1FFFE}"
+        case green = "\u{2FFFE}"
+        case yellow = "\u{3FFFE}"
+        case grey = "\u{4FFFE}"
+    }
+
+    /// Markers for styles, with their SGR codes. The markers are Unicode noncharacters, which
+    /// become escape sequences only after all other control characters have been escaped.
+    package static let styles: [Unicode.Scalar: Int] = [
+        "\u{1FFFE}": 31, "\u{2FFFE}": 32, "\u{3FFFE}": 33, "\u{4FFFE}": 90, "\u{5FFFE}": 1,
+        "\u{6FFFE}": 0,
+    ]
+    private static let boldMarker = "\u{5FFFE}"
+    private static let resetMarker = "\u{6FFFE}"
+
+    /// The error with which the standard output has refused some of it, such as that of a full
+    /// disk; 0: none. That nobody reads any more is no error.
+    package static let failure = Atomic<Int32>(0)
+
+    package let descriptor: Int32
+    /// The cursor can be moved.
+    package let isInteractive: Bool
+    private let hasColour: Bool
+
+    package init(descriptor: Int32) {
+        self.descriptor = descriptor
+        let isTerminal = isatty(descriptor) == 1
+        let kind = environment("TERM")
+        isInteractive = isTerminal && kind != nil && kind != "dumb"
+        hasColour = isInteractive && environment("NO_COLOR") == nil
+    }
+
+    private init(_ descriptor: Int32, isInteractive: Bool, hasColour: Bool) {
+        self.descriptor = descriptor
+        self.isInteractive = isInteractive
+        self.hasColour = hasColour
+    }
+
+    /// The same terminal, used line by line.
+    package var plain: Terminal {
+        Terminal(descriptor, isInteractive: false, hasColour: hasColour)
+    }
+
+    package func paint(_ text: String, _ colour: Colour) -> String {
+        hasColour ? "\(colour.rawValue)\(text)\(Terminal.resetMarker)" : text
+    }
+
+    package func bold(_ text: String) -> String {
+        hasColour ? "\(Terminal.boldMarker)\(text)\(Terminal.resetMarker)" : text
+    }
+
+    /// The bytes to write for a text: control characters other than line feeds and tabs are
+    /// escaped, and style markers become escape sequences.
+    package func rendered(_ text: String) -> [UInt8] {
+        let escaped = text.escapingControls(keepingLayout: true)
+        guard hasColour else { return Array(escaped.utf8) }
+        var styled = ""
+        for scalar in escaped.unicodeScalars {
+            if let code = Terminal.styles[scalar] {
+                styled += "\u{1B}[\(code)m"
+            } else {
+                styled.unicodeScalars.append(scalar)
+            }
+        }
+        return Array(styled.utf8)
+    }
+
+    /// The number of columns, 80 when there is none.
+    package var width: Int { screenWidth ?? 80 }
+
+    /// The number of columns that somebody looks at, or asks for with `COLUMNS`; nil for none.
+    package var columns: Int? {
+        let asked = environment("COLUMNS").flatMap { Int($0) }
+        return asked.flatMap { $0 > 0 ? $0 : nil } ?? screenWidth
+    }
+
+    private var screenWidth: Int? {
+        var size = winsize()
+        let isKnown = unsafe ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0
+        return isKnown && size.ws_col > 0 ? Int(size.ws_col) : nil
+    }
+
+    /// Writes all of the text at once. When nobody reads any more there is nobody to tell, so
+    /// what cannot be written is dropped; false then, for those who would go on.
+    @discardableResult
+    package func write(_ message: OutputText) -> Bool {
+        write(bytes: rendered(message.text))
+    }
+
+    /// Writes text that is already laid out, keeping its lines. Disfavoured so that a literal is
+    /// taken as `OutputText`.
+    @discardableResult @_disfavoredOverload
+    package func write(_ text: String) -> Bool {
+        write(bytes: rendered(text))
+    }
+
+    /// Writes bytes without escaping them: raw data, cursor movements and `rendered` text.
+    @discardableResult
+    package func write(bytes: [UInt8]) -> Bool {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let written = unsafe rest.withUnsafeBytes {
+                unsafe Libc.write(descriptor, $0.baseAddress, $0.count)
+            }
+            if written < 0, errno == EINTR { continue }
+            if written < 0, errno == EAGAIN {
+                var place = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+                _ = unsafe poll(&place, 1, -1)
+                continue
+            }
+            if written < 0, descriptor == 1, errno != EPIPE {
+                Terminal.failure.store(errno, ordering: .relaxed)
+            }
+            guard written > 0 else { return false }
+            rest = rest.dropFirst(written)
+        }
+        return true
+    }
+}
+
+extension Terminal {
+    /// All that comes from a file or a pipe, up to a number of bytes; nil where it cannot be read,
+    /// which `errno` tells more of.
+    package static func contents(of descriptor: Int32, atMost limit: Int) -> [UInt8]? {
+        var bytes: [UInt8] = []
+        var chunk = [UInt8](repeating: 0, count: 1 << 16)
+        while bytes.count < limit {
+            let most = min(chunk.count, limit - bytes.count)
+            let count = unsafe Libc.read(descriptor, &chunk, most)
+            if count < 0, errno == EINTR { continue }
+            guard count >= 0 else { return nil }
+            if count == 0 { break }
+            bytes += chunk.prefix(count)
+        }
+        return bytes
+    }
+}
+
+extension Terminal {
+    /// For a command that waits for the operator.
+    package static func tellWaiting(_ what: String) {
+        standardError.write("waiting: \(what)\n")
+    }
+}
+
+/// Takes the place of Swift's own, which does not tell when the output refuses a text.
+package func print(_ text: String, terminator: String = "\n") {
+    Terminal.standardOutput.write(text + terminator)
+}

@@ -1,0 +1,18 @@
+package import ClusterAPI
+
+/// The Secrets that the operator creates for a cluster. They have no owner, and so outlive the
+/// EtcdCluster like the data that they open.
+package enum ClusterSecret: String, CaseIterable {
+    /// Mutual TLS between the operator and agents.
+    case agent
+    /// Both `CertificateDocument`s.
+    case pki
+    /// The certificate for applications.
+    case client
+    /// `RootUsers.file`.
+    case auth
+    /// A copy of root's password, to which access can be granted separately.
+    case root
+
+    package func name(in cluster: ClusterName) -> String { "\(cluster.name)-\(rawValue)" }
+}

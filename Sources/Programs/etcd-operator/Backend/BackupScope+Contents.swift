@@ -1,0 +1,133 @@
+import ArgumentParser
+import Backup
+import BackupJobs
+import ClusterAPI
+import Controller
+import DiskIO
+import FoundationEssentials
+import Libc
+import Machine
+import Synchronization
+import Verbs
+
+extension BackupScope {
+    /// What the cluster held at some moment.
+    func past(_ moment: PointInTime) throws -> PastSnapshot {
+        let past = try PastSnapshot(
+            at: moment,
+            of: try name,
+            try spec,
+            uid: try uid,
+            try directory()
+        )
+        warn(of: past.outage)
+        if let caveat = past.caveat { Terminal.standardError.write("warning: \(caveat)\n") }
+        return past
+    }
+
+    /// The same, or what it holds now.
+    func snapshot(_ moment: String) throws -> ClusterSnapshot {
+        switch ClusterSnapshot.Moment(moment) {
+        case .past(let moment):
+            let found = try past(moment)
+            if let gap = found.target?.gap { warn(of: gap) }
+            return .past(found)
+        case .now:
+            guard filename == nil else {
+                throw CommandFailure(
+                    .usage,
+                    "`now` reads from the running cluster and cannot be used with --filename",
+                    remedy: "omit --filename, or use another point in time, such as latest"
+                )
+            }
+            let directory = try state.open()
+            let known = try directory.resource(try name)
+            return .present(try PresentSnapshot(of: directory.cluster(known.name)))
+        }
+    }
+}
+
+/// Warns that `latest` stops at a gap in the delta log.
+func warn(of gap: DeltaGap) {
+    let label = Terminal.standardError.paint("warning:", .yellow)
+    let reached = gap.revisions.lowerBound - 1
+    Terminal.standardError.write("\(label) latest stops at revision \(reached): \(gap)\n")
+}
+
+/// Warns that only one of two stores could be listed.
+func warn(of outage: BackupSeries.Contents.Outage?) {
+    guard let outage else { return }
+    let label = Terminal.standardError.paint("warning:", .yellow)
+    Terminal.standardError.write("\(label) \(outage)\n")
+}
+
+/// Prints what a program has left in a file, however much that is.
+///
+/// - Parameter escaping: False for data that must stay byte-exact.
+private func printFile(_ output: any DiskFile, escaping: Bool = false) throws {
+    defer { output.close() }
+    var offset: Int64 = 0
+    while true {
+        var piece = try output.read(at: offset, count: 1 << 20)
+        if piece.isEmpty { return }
+        // Stopping at a line feed avoids splitting a character.
+        if escaping, let end = piece.lastIndex(of: 0x0A) { piece = Array(piece[...end]) }
+        let terminal = Terminal.standardOutput
+        let bytes = escaping ? terminal.rendered(String(decoding: piece, as: UTF8.self)) : piece
+        guard terminal.write(bytes: bytes) else {
+            throw CommandFailure(.failed, "cannot write to standard output")
+        }
+        offset += Int64(piece.count)
+    }
+}
+
+extension BackupScope {
+    func workPath(of path: String) -> String { PastSnapshot.workPath(of: path) }
+
+    func export(_ moment: String, to path: String) async throws -> String {
+        let snapshot = try snapshot(moment)
+        let line = StatusLine()
+        defer { line.end() }
+        removeWhenInterrupted([path, workPath(of: path)])
+        try await snapshot.write(to: path) { line.show($0) }
+        return snapshot.name
+    }
+
+    /// Goes through a temporary file, so that nothing is written before it has been verified.
+    func exportToStandardOutput(_ moment: String) async throws {
+        let snapshot = try snapshot(moment)
+        let content = try await produce { folder, line in
+            let path = folder + "/export.db"
+            try await snapshot.write(to: path) { line.show($0) }
+            return try FileDisk().open(path, .read)
+        }
+        try printFile(content)
+    }
+
+    func show(_ key: String, at moment: String) async throws {
+        let snapshot = try snapshot(moment)
+        let value = try await produce { folder, line in
+            try await snapshot.value(of: key, in: folder) { line.show($0) }
+        }
+        try printFile(value, escaping: Terminal.standardOutput.isInteractive)
+    }
+
+    func compare(_ from: String, _ to: String, prefix: String, asJSON: Bool) async throws {
+        let (old, new) = (try snapshot(from), try snapshot(to))
+        let text = try await produce { folder, line in
+            try await old.difference(to: new, prefix: prefix, asJSON: asJSON, in: folder) {
+                line.show($0)
+            }
+        }
+        try printFile(text, escaping: true)
+    }
+
+    /// Makes a file in a temporary folder, with a line of progress that is gone afterwards.
+    func produce(_ make: (_ folder: String, StatusLine) async throws -> any DiskFile) async throws
+        -> any DiskFile
+    {
+        let line = StatusLine()
+        defer { line.end() }
+        return try await withFolder { try await make($0, line) }
+    }
+}

@@ -1,0 +1,156 @@
+import ArgumentParser
+import Backup
+import BackupJobs
+import ClusterAPI
+import Machine
+import Verbs
+
+extension BackupScope: BackupSource {
+    typealias Creator = LocalBackupCreator
+    typealias Verifier = LocalBackupVerifier
+
+    static var jobs: [any ParsableCommand.Type] {
+        [
+            BackupPrepare.self, BackupStandBy.self, BackupLook.self, BackupFollow.self,
+            BackupRewind.self,
+        ]
+    }
+
+    // MARK: - Listing
+
+    func list(includingDeleted: Bool, _ output: OutputOptions) throws {
+        let series = try series()
+        let uploaded = try directory()?.lastUpload(to: try spec)
+        let check = try directory()?.backups.segmentCheck ?? SegmentCheck(reads: true)
+        let contents = try storing { () throws(StoreError) in try series.contents(checking: check) }
+        warn(of: contents.outage)
+        let label = Terminal.standardError.paint("warning:", .yellow)
+        for (name, problem) in contents.problems.sorted(by: { $0.key < $1.key }) {
+            Terminal.standardError.write("\(label) backup \(name) is unusable: \(problem)\n")
+        }
+        for (_, problem) in contents.unreadableDeltas.sorted(by: { $0.key < $1.key }) {
+            Terminal.standardError.write("\(label) \(problem)\n")
+        }
+        try reportGaps(in: contents, uploaded: uploaded)
+        let shown = includingDeleted ? contents.backups : contents.kept
+        if shown.isEmpty, output.format.isTable {
+            Terminal.standardError.write(
+                "No backups of \(series.cluster) in \(series.place)\n"
+            )
+            return try reportTimelines(in: contents)
+        }
+        Terminal.standardOutput.write(output.text(of: shown, asList: true))
+        for backup in shown where output.format.isTable {
+            guard let since = contents.deleted[backup.name] else { continue }
+            let end = Timestamp(seconds: since.advanced(by: BackupSeries.grace).seconds)
+            Terminal.standardError.write("\(backup.name) is deleted; recoverable until \(end)\n")
+        }
+        if output.format.isTable { try reportTimelines(in: contents) }
+    }
+
+    private func reportTimelines(in contents: BackupSeries.Contents) throws {
+        let all = contents.timelines
+        guard all.count > 1 || all.first?.origin?.isRepeatable == true else { return }
+        let choice = TimelineChoice(try uid.map { .cluster($0) } ?? .name, among: all)
+        let lines = all.map { "  \($0)\($0 == choice.timeline ? ": latest" : "")\n" }
+        let problem = choice.problem ?? TimelineChoice(.name, among: all).problem
+        let label = Terminal.standardError.paint("warning:", .yellow)
+        let warning = problem.map { "\(label) \($0)\n" } ?? ""
+        Terminal.standardError.write("\nTimelines:\n" + lines.joined() + warning)
+    }
+
+    /// Warns of a gap that stops a restore of `latest`, and notes the others.
+    private func reportGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) throws {
+        let current = contents.backup("latest", of: try uid)?.lineage
+        for lineage in Set(contents.kept.map(\.lineage)).sorted() {
+            for gap in contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage)) {
+                if lineage == current, gap.closedBy == nil {
+                    warn(of: gap)
+                    refreshStatus()
+                } else {
+                    Terminal.standardError.write("note: \(gap)\n")
+                }
+            }
+        }
+    }
+
+    // MARK: - One backup
+
+    private func find(_ name: String, in series: BackupSeries, _ contents: BackupSeries.Contents)
+        throws -> Backup
+    {
+        try series.checkReadable(name, in: contents, of: try uid)
+        return try series.backup(name, in: contents, of: try uid)
+    }
+
+    func describe(_ name: String) throws {
+        let series = try series()
+        let contents = try storing { () throws(StoreError) in try series.contents() }
+        warn(of: contents.outage)
+        let backup = try find(name, in: series, contents)
+        let stores = series.reachable(in: contents).filter { store in
+            (store.contents.backups + store.contents.damaged).contains { $0.name == backup.name }
+        }
+        let layout = Layout(width: Terminal.standardOutput.columns)
+        let compacted = backup.compactRevision < 0 ? "none" : "\(backup.compactRevision)"
+        let facts = [
+            layout.pair("Name", backup.name),
+            layout.pair("Cluster", "\(series.cluster)"),
+            layout.pair("Cluster ID", backup.clusterID),
+            layout.pair("Incarnation", "\(backup.incarnation)"),
+            layout.pair(
+                "Timeline",
+                backup.lineage + (backup.origin.map { " (\($0.summary))" } ?? "")
+            ),
+            layout.pair("Time", "\(Timestamp(seconds: backup.time.seconds))"),
+            layout.pair("Cause", backup.causeText),
+            layout.pair("Revision", "\(backup.revision)"),
+            layout.pair("Compacted", compacted),
+            layout.pair("HashKV", "\(backup.hash)"),
+            layout.pair("Taken from", "\(backup.member), version \(backup.etcdVersion)"),
+            layout.pair("Confirmed by", backup.confirmedBy ?? "no other member"),
+            layout.pair("Snapshot", Quantity(bytes: backup.snapshot.size).rounded),
+            layout.pair("Stored", Quantity(bytes: backup.object.size).rounded),
+            layout.pair("Encryption", backup.keyID.map { "key \($0)" } ?? "none"),
+            layout.pair("Store", stores.map(\.series.store.place).joined(separator: ", ")),
+        ]
+        let declared = backup.resource.map { layout.section("Cluster manifest", $0.yaml) } ?? ""
+        Terminal.standardOutput.write(facts.joined() + declared)
+    }
+
+    func delete(_ name: String, undo: Bool) throws {
+        let series = try series()
+        let contents = try storing { () throws(StoreError) in try series.contents() }
+        if !undo, contents.problems[name] != nil {
+            try storing { () throws(StoreError) in
+                for store in try series.holders(of: name, in: contents)
+                where store.contents.problems[name] != nil {
+                    try store.series.discard(name, of: store.contents)
+                }
+            }
+            // While another backup is on its way this one may be missed, and is gone all the same.
+            _ = try? isForgotten(name, isDiscarded: true)
+            Terminal.standardOutput.write("\(name) permanently deleted\n")
+            return
+        }
+        if !undo, try isForgotten(name) {
+            Terminal.standardOutput.write("\(name) is no longer reported as missing\n")
+            return
+        }
+        let backup = try find(name, in: series, contents)
+        try storing { () throws(StoreError) in
+            for (copy, _) in try series.holders(of: backup.name, in: contents) {
+                if undo { try copy.restoreDeleted(backup) } else { try copy.delete(backup) }
+            }
+        }
+        let what = undo ? "recovered" : "deleted; use --undo within 24 hours to recover it"
+        Terminal.standardOutput.write("\(backup.name) \(what)\n")
+    }
+
+    /// The store has lost it, and the operator has told that so far.
+    private func isForgotten(_ backup: String, isDiscarded: Bool = false) throws -> Bool {
+        guard filename == nil else { return false }
+        let cluster = try state.open().cluster(try name)
+        return try cluster.backups.forget(backup, isDiscarded: isDiscarded)
+    }
+}

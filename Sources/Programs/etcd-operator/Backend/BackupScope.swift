@@ -1,0 +1,70 @@
+import ArgumentParser
+import Backup
+import BackupJobs
+import ClusterAPI
+import Machine
+import MachineOperator
+import Planning
+import Verbs
+
+/// The cluster whose backups a command is about.
+struct BackupScope: LocalBackend {
+    @Argument(help: clusterNameHelp, completion: .clusterNames)
+    var cluster: String
+
+    @OptionGroup var namespace: NamespaceOptions
+
+    @Option(
+        name: .shortAndLong,
+        help: ArgumentHelp(
+            "Read spec.backup from this spec file instead of the state directory.",
+            valueName: "file"
+        ),
+        completion: .file()
+    )
+    var filename: String?
+
+    @OptionGroup var state: StateOptions
+
+    var name: ClusterName {
+        get throws { namespace.name(try ResourceKind.name(in: [cluster])) }
+    }
+
+    /// As it is declared.
+    var resource: EtcdCluster {
+        get throws {
+            let name = try name
+            guard let filename else { return try state.open().resource(name) }
+            let file = SpecFile(path: filename, bytes: try SpecSource(path: filename).read())
+            guard file.errors.isEmpty else {
+                throw CommandFailure(.failed, lines: file.errors.joined(separator: "\n"))
+            }
+            guard let found = file.clusters.first(where: { $0.name == name }) else {
+                throw CommandFailure(.notFound, "\(filename) does not declare cluster \(name)")
+            }
+            return found
+        }
+    }
+
+    /// What the spec says of backups.
+    var spec: ClusterSpec.Backup { get throws { try resource.spec.backup } }
+
+    /// Tells the cluster from others of its name; nil where nothing is known of it here.
+    var uid: String? {
+        get throws { filename == nil ? try state.open().cluster(try name).record()?.uid : nil }
+    }
+
+    func series() throws -> BackupSeries { try BackupSeries(of: try name, try spec) }
+
+    /// The cluster's directory; nil with --filename.
+    func directory() throws -> ClusterDirectory? {
+        filename == nil ? try state.open().cluster(try name) : nil
+    }
+
+    /// Updates the operator's view of the backup store. If that fails here, the operator's next
+    /// periodic check does it.
+    func refreshStatus(memberBinary: String? = nil) {
+        guard (try? spec.store.isThere) == true, let cluster = try? directory() else { return }
+        try? BackupJob(of: cluster, memberBinary: memberBinary) { _ in }.look()
+    }
+}

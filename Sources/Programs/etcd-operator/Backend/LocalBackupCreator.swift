@@ -1,0 +1,57 @@
+import ArgumentParser
+import Backup
+import BackupJobs
+import ClusterAPI
+import Machine
+import MachineOperator
+import Verbs
+
+struct LocalBackupCreator: LocalBackend, BackupCreator {
+    @Argument(help: clusterNameHelp, completion: .clusterNames)
+    var cluster: String
+
+    @OptionGroup var namespace: NamespaceOptions
+
+    @Flag(help: .hidden)
+    var scheduled = false
+
+    /// With --scheduled: the operator needs the backup outside the schedule.
+    @Flag(help: .hidden)
+    var automatic = false
+
+    /// The `EtcdBackup` that asks for it.
+    @Option(help: .hidden)
+    var request: String?
+
+    @Option(help: .hidden)
+    var memberBinary: String?
+
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var state: StateOptions
+
+    func create(takingOver: Bool) async throws {
+        let directory = try state.open()
+        let name = try directory.resource(namespace.name(try ResourceKind.name(in: [cluster]))).name
+        let line = StatusLine()
+        defer { line.end() }
+        let job = try BackupJob(
+            of: directory.cluster(name),
+            memberBinary: memberBinary,
+            report: { line.show($0) }
+        )
+        var order = BackupJob.Order()
+        order.cause = scheduled && request == nil ? .scheduled : .manual
+        order.isAutomatic = automatic
+        order.request = request
+        order.seizes = takingOver
+        let backup = try await job.run(order)
+        // Without a response, the status shows the backup after the next periodic reconcile.
+        if !scheduled { _ = directory.requestReport(afterReconciling: name) }
+        line.end()
+        for warning in directory.cluster(name).backups.warnings {
+            let label = Terminal.standardError.paint("warning:", .yellow)
+            Terminal.standardError.write("\(label) \(warning)\n")
+        }
+        Terminal.standardOutput.write(output.text(of: [backup], asList: false))
+    }
+}

@@ -1,0 +1,78 @@
+import ArgumentParser
+import Backup
+import BackupJobs
+import ClusterAPI
+import Controller
+import Planning
+import Verbs
+
+struct LocalBackupVerifier: LocalBackend, BackupVerifier {
+    @OptionGroup var scope: BackupScope
+
+    /// Any other moment too.
+    @Flag(help: .hidden) var scheduled = false
+    @Option(help: .hidden) var memberBinary: String?
+
+    func verify(_ moment: String, withDrill: Bool) async throws {
+        do {
+            try await check(PointInTime(moment), withDrill: withDrill)
+            scope.refreshStatus(memberBinary: memberBinary)
+        } catch let error as OperatorError where error.code == .damaged {
+            scope.refreshStatus(memberBinary: memberBinary)
+            throw error
+        }
+    }
+
+    private func check(_ moment: PointInTime, withDrill: Bool) async throws {
+        let line = StatusLine()
+        defer { line.end() }
+        guard withDrill else {
+            let series = try scope.series()
+            let ring = try scope.spec.keyRing()
+            try storing { () throws(StoreError) in try series.recheckDamagedSegments(ring) }
+            let past = try scope.past(moment)
+            try past.verify { line.show($0) }
+            line.end()
+            Terminal.standardOutput.write("\(past.name) is intact\n")
+            return
+        }
+        let outcome =
+            scope.filename == nil ? try await here(moment, line) : try await elsewhere(moment, line)
+        line.end()
+        Terminal.standardOutput.write(
+            """
+            revision \(outcome.revision) restored in \(outcome.took.approximateText): \
+            \(counted(Int(outcome.keys), "key")), HashKV \(outcome.hash)
+
+            """
+        )
+    }
+
+    /// Where the cluster is. Its status tells what came of it.
+    private func here(_ moment: PointInTime, _ line: StatusLine) async throws
+        -> RestoreDrill.Outcome
+    {
+        let job = try DrillJob(
+            of: try scope.name,
+            in: try scope.state.open(),
+            memberBinary: memberBinary,
+            report: { line.show($0) }
+        )
+        // The operator would take that for a failure, so the next one removes what is left.
+        if !scheduled { removeWhenInterrupted([job.folder]) { job.abandon() } }
+        return try await job.run(at: scheduled ? nil : moment)
+    }
+
+    /// Where nothing is but the store.
+    private func elsewhere(_ moment: PointInTime, _ line: StatusLine) async throws
+        -> RestoreDrill.Outcome
+    {
+        let past = try scope.past(moment)
+        let drill = try RestoreDrill(of: try scope.resource.spec.engine, memberBinary: memberBinary)
+        return try await withFolder { folder in
+            try await drill.run(past, in: folder, log: folder + "/member.log") { line.show($0) }
+        } whenInterrupted: {
+            drill.abandon()
+        }
+    }
+}

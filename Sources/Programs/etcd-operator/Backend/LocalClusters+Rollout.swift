@@ -1,0 +1,88 @@
+import ArgumentParser
+import BackupJobs
+import ClusterAPI
+import DiskIO
+import Machine
+import MachineOperator
+import Planning
+import SystemClock
+import Verbs
+
+extension SpecFileEdit: LocalBackend, RestartTarget {
+    func restart() throws {
+        let now = Timestamp(seconds: wallNow().seconds)
+        try set(.restartedAt(now)) { _ in "set to restart its members" }
+    }
+}
+
+extension LocalClusters: RolloutSource {
+    func followRollout(
+        of words: [String],
+        deadline: ContinuousClock.Instant?,
+        _ look: (_ name: String, RolloutProgress) throws -> Bool
+    ) async throws {
+        let found = try cluster(words)
+        let (name, directory) = (found.name, found.directory)
+        let changes = try StateWatch()
+        var note = PresenceNote()
+        try await untilInterrupted(changes, deadline: deadline) {
+            changes.add([directory.cluster(name).path])
+            let presence = OperatorPresence(directory, asking: true)
+            note.tell(presence, directory)
+            return try look(name.argument, try await progress(of: name, in: directory, presence))
+        }
+    }
+
+    /// The status counts only once the operator has accepted the spec file as it is now.
+    private func progress(
+        of name: ClusterName,
+        in directory: StateDirectory,
+        _ presence: OperatorPresence
+    ) async throws -> RolloutProgress {
+        if let rejection = presence.rejections.first(where: { $0.cluster == name }) {
+            return .failed("spec rejected: \(rejection.message)")
+        }
+        let cluster = directory.cluster(name)
+        guard let record = try cluster.record(), let stored = try cluster.resource(),
+            let status = presence.current(stored).status
+        else { return .waiting("waiting for the operator to create the cluster") }
+        let file = try specFile(at: record.source, in: directory)
+        if let problem = try await refusal(of: file, record, directory) {
+            // The file may be half written, so only the operator's verdict is final.
+            guard let ready = status.condition(.ready), ready.reason == "SpecRejected" else {
+                return .waiting(problem)
+            }
+            return .failed(ready.message)
+        }
+        let isRead: Bool
+        if let declared = file?.cluster(for: record) {
+            isRead = declared == record.accepted
+        } else {
+            // The declaration was removed, or has moved to a file that is yet to be read.
+            isRead = status.condition(.specMissing)?.status != .false
+        }
+        guard isRead else { return .waiting("waiting for the operator to read \(record.source)") }
+        let areRunning = status.members.compactMap(\.processID).allSatisfy(processExists)
+        return RolloutProgress(record, status, isCurrent: presence.state == .working && areRunning)
+    }
+
+    /// Nil if the file is gone. An unreadable file is an error: it may hold a pending edit.
+    private func specFile(at path: String, in directory: StateDirectory) throws -> SpecFile? {
+        guard try directory.disk.status(path) != nil else { return nil }
+        return SpecFile(path: path, bytes: try SpecSource(path: path).read())
+    }
+
+    /// Why the operator would reject the file as it is now; nil if it would accept it.
+    private func refusal(
+        of file: SpecFile?,
+        _ record: ClusterRecord,
+        _ directory: StateDirectory
+    ) async throws -> String? {
+        guard let file else { return nil }
+        if let error = file.errors.first { return error }
+        let declaration = file.declarations.first { $0.name == record.cluster }
+        guard let declaration else { return nil }
+        let problems = try await Preview(directory).problems(of: declaration)
+        return problems.first?.described(in: file.path)
+    }
+}

@@ -1,0 +1,135 @@
+import ArgumentParser
+import ClusterAPI
+import Controller
+import Credentials
+import EtcdAdmin
+import Libc
+import Machine
+import MachineOperator
+import Planning
+import Verbs
+
+/// A backend that reads the state directory of an operator on this machine.
+protocol LocalBackend: Backend {}
+
+extension LocalBackend {
+    static var kind: BackendKind { .local }
+    static var clusterNames: CompletionKind? { .clusterNames }
+    static var memberNames: CompletionKind? { .memberNames }
+}
+
+struct LocalClusters: LocalBackend, ClusterSource {
+    @OptionGroup var namespace: NamespaceOptions
+    @OptionGroup var state: StateOptions
+
+    func cluster(_ words: [String]) throws -> LocalCluster {
+        try LocalCluster(namespace.name(try ResourceKind.name(in: words)), in: try state.open())
+    }
+
+    func clusterOrMember(_ words: [String]) throws -> (cluster: LocalCluster, member: String?) {
+        let directory = try state.open()
+        let member = try namedMember(words, in: directory)
+        let name = try member?.cluster ?? directory.cluster(named: words, namespace)
+        return (try LocalCluster(name, in: directory), member?.name)
+    }
+
+    /// The member that `MEMBER` or `CLUSTER/MEMBER` names. A cluster of the same name has priority.
+    private func namedMember(
+        _ words: [String],
+        in directory: StateDirectory
+    ) throws -> (cluster: ClusterName, name: String)? {
+        guard let first = words.first, words.count == 1 else { return nil }
+        let clusters = try directory.clusters()
+        let parts = first.split(separator: "/").map { String($0) }
+        if parts.count == 2 {
+            let cluster = namespace.name(parts[0])
+            guard ResourceKind(parts[0]) != .etcdCluster, clusters.contains(cluster) else {
+                return nil
+            }
+            return (cluster, parts[1])
+        }
+        guard !clusters.contains(namespace.name(first)), let dash = first.lastIndex(of: "-"),
+            first[dash...].dropFirst().allSatisfy(\.isNumber)
+        else { return nil }
+        let cluster = namespace.name(String(first[..<dash]))
+        guard clusters.contains(cluster) else { return nil }
+        return (cluster, first)
+    }
+}
+
+struct LocalCluster: ClusterHandle {
+    let directory: StateDirectory
+    private let stored: EtcdCluster
+
+    init(_ name: ClusterName, in directory: StateDirectory) throws {
+        self.directory = directory
+        stored = try directory.resource(name)
+    }
+
+    var name: ClusterName { stored.name }
+
+    private var files: ClusterDirectory { directory.cluster(name) }
+
+    func resource() -> EtcdCluster { stored }
+
+    func connect(
+        to members: [MemberStatus],
+        of cluster: EtcdCluster,
+        _ body: (_ urls: [String], ClusterAccess) async throws -> Void
+    ) async throws {
+        try await body(members.map(\.clientURL), files.access)
+    }
+
+    func podFinder() -> (_ address: String) throws -> String? { { _ in nil } }
+
+    func execute(_ call: ProgramCall, at endpoints: [String], of resource: EtcdCluster) async throws
+    {
+        call.setEndpoints(endpoints)
+        if endpoints[0].hasPrefix("https://") {
+            let identity = try files.operatorFiles()
+            call.setDefaults([
+                "cacert": identity.authorities, "cert": identity.certificate, "key": identity.key,
+            ])
+        }
+        // etcdctl logs a warning if it has a password for a cluster that needs none.
+        let isOpen = resource.spec.auth.enabled == false && resource.status?.auth?.enabled == false
+        let needsUser = !isOpen && !call.says("--user")
+        call.setDefaults([
+            "user": needsUser ? try await files.etcdctlUser(at: endpoints) : nil
+        ])
+        // The thread of a pool may hold signals back, and what it holds back the program would.
+        var none = sigset_t()
+        unsafe sigemptyset(&none)
+        unsafe pthread_sigmask(SIG_SETMASK, &none, nil)
+        let arguments = unsafe call.program.map { unsafe strdup($0) } + [nil]
+        unsafe execvp(call.program[0], arguments)
+        throw CommandFailure(cannotExecute: call.program[0], errno)
+    }
+
+    func replace(_ member: String, id: EtcdMemberID) async throws {
+        try await ControlClient(directory, waiting: Terminal.tellWaiting).replace(id, in: name)
+    }
+
+    func user(named name: String) throws -> UserResource? {
+        try files.users.resources().first { $0.metadata.name == name }
+    }
+
+    func credentials(of user: UserResource) throws -> [String: String] {
+        try files.users.credentials(of: user)?.files ?? [:]
+    }
+
+    func usesTLS(_ spec: ClusterSpec) throws -> Bool {
+        try files.record()?.usesTLS ?? (spec.tls.mode != .disabled)
+    }
+
+    func clientFiles() async throws -> [String: String] {
+        guard let clients = try await files.certificates.clientCertificates() else {
+            throw noCertificates
+        }
+        return clients.applicationFiles.compactMapValues(\.self)
+    }
+
+    func rootPassword(_ spec: ClusterSpec) throws -> String? {
+        try files.passwords.users()?.root.password
+    }
+}

@@ -1,0 +1,347 @@
+import ArgumentParser
+import Backup
+import BackupJobs
+import ClusterAPI
+import Controller
+import DiskIO
+import Libc
+import Machine
+import MachineOperator
+import Planning
+import StateFiles
+import Synchronization
+import Verbs
+
+struct LocalRestore: LocalBackend, RestoreTarget {
+
+    /// For the kubectl plugin: prints `spec.restore` as JSON, instead of editing a file.
+    @Flag(help: .private)
+    var printRequest = false
+
+    @OptionGroup var file: SpecFileEdit
+
+    func validate(_ options: RestoreOptions) throws {
+        try options.checkEditsSpec(if: file.dryRun, "--dry-run")
+        try options.checkEditsSpec(if: file.filename != nil, "--filename")
+    }
+
+    func restore(_ options: RestoreOptions) async throws {
+        try await RestoreRun(options: options, file: file, printRequest: printRequest).run()
+    }
+}
+
+private struct RestoreRun {
+    let options: RestoreOptions
+    let file: SpecFileEdit
+    let printRequest: Bool
+
+    func run() async throws {
+        if let prefix = options.onlyPrefix { return try await restoreKeys(prefix) }
+        let name = file.namespace.name(try ResourceKind.name(in: file.words))
+        let state = try file.state.open()
+        _ = try state.resource(name)
+        let directory = state.cluster(name)
+        if let obstacle = try directory.record()?.obstacleToRestore {
+            throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
+        }
+        var goal = options.goal
+        goal.wanted.id = options.newID()
+        if try directory.record()?.hasRestored(goal.wanted.id) == true {
+            throw CommandFailure(
+                .unsafe,
+                "restore \(goal.wanted.id) has already been performed",
+                remedy: "use a different --id"
+            )
+        }
+        if let fromFile = options.fromFile, let descriptor = Self.descriptor(named: fromFile) {
+            return try await restore(goal.wanted, from: descriptor, directory)
+        } else if let fromFile = options.fromFile {
+            (goal.wanted.backup, goal.wanted.file) = (nil, absolutePath(fromFile))
+        } else if let fromUrl = options.fromUrl {
+            (goal.wanted.backup, goal.wanted.url) = (nil, fromUrl)
+        } else if options.undo {
+            try choose(&goal.wanted, in: directory)
+        }
+        // What is not there is told before the file says it.
+        let found = try find(goal, directory)
+        let wanted = found?.wanted ?? goal.wanted
+        var snapshot: RestorePreflight.LocalSnapshot?
+        if let path = wanted.file {
+            do {
+                snapshot = try await withFolder { scratch in
+                    try await RestorePreflight.LocalSnapshot.read(
+                        path,
+                        named: path,
+                        scratch: scratch
+                    )
+                }
+            } catch {
+                guard options.undo, !options.plan else { throw error }
+                // The operator may be moving the saved data to the store, and then finds it there.
+                Terminal.standardError.write("warning: cannot inspect \(path): \(error)\n")
+            }
+        }
+        try schedule(wanted, from: place(wanted), found, snapshot, directory) {}
+    }
+
+    /// The descriptor behind `-`, `/dev/stdin` or a shell's `<(...)`, which only this process has.
+    private static func descriptor(named path: String) -> Int32? {
+        if path == "-" || path == "/dev/stdin" { return 0 }
+        guard let prefix = ["/dev/fd/", "/proc/self/fd/"].first(where: { path.hasPrefix($0) })
+        else { return nil }
+        return Int32(String(path.dropFirst(prefix.count)))
+    }
+
+    private func restore(
+        _ request: ClusterSpec.Restore,
+        from descriptor: Int32,
+        _ directory: ClusterDirectory
+    ) async throws {
+        let name = descriptor == 0 ? "standard input" : "the pipe"
+        guard isatty(descriptor) == 0 else {
+            throw CommandFailure(.usage, "\(name) is a terminal", remedy: "pipe a snapshot into it")
+        }
+        let copy = PipedSnapshot(for: directory)
+        var wanted = request
+        (wanted.backup, wanted.file) = (nil, copy.path)
+        let isPreview = options.plan || file.dryRun
+        try await withFolder { (scratch: String) async throws -> Void in
+            let received = scratch + "/received"
+            try PipedSnapshot.receive(from: descriptor, to: received)
+            let snapshot = try await RestorePreflight.LocalSnapshot.read(
+                received,
+                named: name,
+                scratch: scratch
+            )
+            try schedule(wanted, from: name, nil, snapshot, directory) {
+                if !isPreview { try copy.keep(received) }
+            }
+        }
+        if !isPreview { try copy.removeOthers() }
+    }
+
+    /// Edits the spec file, or with --plan explains the restore.
+    ///
+    /// - Parameter beforeEdit: Runs once every check has passed.
+    private func schedule(
+        _ wanted: ClusterSpec.Restore,
+        from source: String,
+        _ found: PastSnapshot?,
+        _ snapshot: RestorePreflight.LocalSnapshot?,
+        _ directory: ClusterDirectory,
+        beforeEdit: () throws -> Void
+    ) throws {
+        let preflight = try RestorePreflight(
+            named: source,
+            backup: found?.backup,
+            traits: snapshot?.traits,
+            in: directory
+        )
+        if options.plan {
+            try preflight.check(against: try directory.resource()?.spec ?? ClusterSpec())
+            return try explain(source, found, snapshot?.facts, directory)
+        }
+        if let gap = found?.target?.gap { warn(of: gap) }
+        if printRequest {
+            try preflight.check(against: try directory.resource()?.spec ?? ClusterSpec())
+            try beforeEdit()
+            Terminal.standardOutput.write(bytes: JSON.encode(wanted.tree, pretty: false))
+            return
+        }
+        // The file may have edits that the operator has not accepted yet.
+        try file.set(.restore(wanted)) { edit, _ in
+            if options.undo { try checkUndo(declared: edit.before.restore, in: directory) }
+            try preflight.check(against: edit.before)
+            try beforeEdit()
+        } story: { _ in
+            let isPointInTime = wanted.time != nil || wanted.revision != nil
+            return "scheduled for restore \(isPointInTime ? "to" : "from") \(source)"
+        }
+    }
+
+    private func checkUndo(declared: ClusterSpec.Restore?, in directory: ClusterDirectory) throws {
+        guard let obstacle = try directory.record()?.obstacleToUndo(declared: declared) else {
+            return
+        }
+        throw CommandFailure(.unsafe, "cannot undo: \(obstacle)")
+    }
+
+    private func place(_ wanted: ClusterSpec.Restore) -> String {
+        if let time = wanted.time { return "\(time)" }
+        if let revision = wanted.revision { return "revision \(revision)" }
+        if let timeline = wanted.timeline { return "the end of timeline \(timeline)" }
+        if let name = wanted.backup {
+            return name == "latest" ? "the latest backup" : "backup \(name)"
+        }
+        return wanted.file ?? wanted.url.map { WebFile($0) { _ in }.place } ?? ""
+    }
+
+    /// Chooses what the last restore replaced.
+    private func choose(
+        _ wanted: inout ClusterSpec.Restore,
+        in directory: ClusterDirectory
+    ) throws {
+        try checkUndo(declared: try directory.resource()?.spec.restore, in: directory)
+        guard let last = try directory.record()?.restores?.last else {
+            throw CommandFailure(.notFound, "nothing to undo: \(directory.name) was never restored")
+        }
+        guard let saved = try directory.saved(before: last) else {
+            throw CommandFailure(
+                .notFound,
+                "cannot undo restore \(last.id): the data saved before it no longer exists",
+                remedy: "see `etcd-operator backup list \(directory.name.argument)`"
+            )
+        }
+        (wanted.file, wanted.backup) = (saved.file, saved.backup)
+    }
+
+    /// Nil for a file, which is there.
+    private func find(
+        _ goal: PointInTime,
+        _ directory: ClusterDirectory
+    ) throws -> PastSnapshot? {
+        if let file = goal.wanted.file {
+            do throws(DiskError) {
+                try FileDisk().open(file, .read).close()
+            } catch {
+                throw CommandFailure(.notFound, "cannot open \(file): \(error.reason)")
+            }
+            return nil
+        }
+        if goal.wanted.url != nil { return nil }
+        let spec = try directory.resource()?.spec.backup ?? ClusterSpec.Backup()
+        let uid = try directory.record()?.uid
+        let past = try PastSnapshot(at: goal, of: directory.name, spec, uid: uid, directory)
+        warn(of: past.outage)
+        let label = Terminal.standardError.paint("warning:", .yellow)
+        if let caveat = past.caveat { Terminal.standardError.write("\(label) \(caveat)\n") }
+        if let problem = past.contents.problems[past.backup.name] {
+            throw CommandFailure(
+                .notFound,
+                "backup \(past.backup.name) cannot be used: \(problem)",
+                remedy: "see `etcd-operator backup list \(directory.name.argument)`"
+            )
+        }
+        for (name, problem) in past.contents.problems.sorted(by: { $0.key < $1.key })
+        where goal.wanted.backup == "latest" && past.backup.mayPrecede(name) {
+            Terminal.standardError.write("\(label) skipping backup \(name): \(problem)\n")
+        }
+        if !options.allowOldUsers { try past.checkUsers() }
+        return past
+    }
+
+    private func explain(
+        _ source: String,
+        _ found: PastSnapshot?,
+        _ facts: SnapshotFacts?,
+        _ directory: ClusterDirectory
+    ) throws {
+        let status = try directory.status()
+        let layout = Layout(width: Terminal.standardOutput.columns)
+        var lines = [layout.pair("Cluster", "\(directory.name)")]
+        if let found {
+            let backup = found.backup
+            let time = Timestamp(seconds: backup.time.seconds)
+            if found.point.timeline != backup.timeline {
+                lines.append(layout.pair("Restore to", found.source))
+            } else if let target = found.target {
+                lines += explain(target, try target.written(found.series, found.spec), layout)
+            } else {
+                lines.append(layout.pair("Restore to", "\(backup.name), taken at \(time)"))
+                lines.append(layout.pair("Revision", "\(backup.revision)"))
+            }
+            lines.append(
+                layout.pair("Restorable", found.contents.reach(of: "\(found.point.timeline)"))
+            )
+            if backup.incarnation == status?.incarnation, let now = status?.revision {
+                let what = "all later writes (kept for --undo); the current revision is \(now)"
+                lines.append(layout.pair("Reverts", what))
+            }
+            let size = backup.object.size + (found.target?.deltas.reduce(0) { $0 + $1.size } ?? 0)
+            lines.append(layout.pair("Download", Quantity(bytes: size).rounded))
+        } else {
+            lines.append(layout.pair("Restore to", source))
+            if let facts {
+                let content = "\(facts.hashRevision), with \(counted(Int(facts.keys), "key"))"
+                lines.append(layout.pair("Revision", content))
+            }
+        }
+        var steps = [
+            "fetch and verify the backup, and build new members from it, while the cluster serves",
+            "stop all members and keep their current data for --undo",
+            "start the new members, with a new cluster ID",
+        ]
+        if try directory.resource()?.spec.backup.store.isThere == true {
+            steps.append("take a full backup of the restored cluster")
+        }
+        let text = steps.enumerated().map { "\($0.offset + 1). \($0.element)\n" }.joined()
+        lines.append(layout.section("Steps", text))
+        Terminal.standardOutput.write(lines.joined())
+    }
+
+    private func explain(
+        _ target: LogTarget,
+        _ written: String?,
+        _ layout: Layout
+    ) -> [String] {
+        var lines = [layout.pair("Restore to", "revision \(target.revision)")]
+        if let gap = target.gap { lines.append(layout.pair("Incomplete", gap.description)) }
+        if let written { lines.append(layout.pair("Written", written)) }
+        if let moment = target.moment {
+            lines.append(layout.pair("Observed at", "\(moment.before.time)"))
+            if let after = moment.after, after.revision > target.revision {
+                let next = "revision \(after.revision) was observed at \(after.time)"
+                lines.append(layout.pair("After that", next))
+            }
+        }
+        let count = target.deltas.count
+        let changes = count == 0 ? "" : " and \(counted(count, "delta log segment"))"
+        lines.append(layout.pair("Source", "\(target.base.name)\(changes)"))
+        if count > 0 { lines.append(layout.pair("Users, roles", "as of \(target.base.time)")) }
+        return lines
+    }
+
+    /// Writes keys anew, to the cluster as it serves.
+    private func restoreKeys(_ prefix: String) async throws {
+        let name = file.namespace.name(try ResourceKind.name(in: file.words))
+        let state = try file.state.open()
+        _ = try state.resource(name)
+        let cluster = state.cluster(name)
+        let spec = try cluster.resource()?.spec.backup ?? ClusterSpec.Backup()
+        let uid = try cluster.record()?.uid
+        let past = try PastSnapshot(at: options.goal, of: name, spec, uid: uid, cluster)
+        let line = StatusLine()
+        defer { line.end() }
+        let keys = try await withFolder { folder in
+            try await PrefixRestore(
+                of: cluster,
+                to: past,
+                spans: [KeySpan(prefix: Array(prefix.utf8))],
+                scope: "had prefix \(prefix)",
+                in: folder
+            ) { line.show($0) }
+        }
+        guard options.plan else {
+            if let backup = try await keys.backUp(tell: { line.show($0) }) {
+                line.end()
+                Terminal.standardError.write(
+                    "note: to undo this, run it again with --to \(backup)\n"
+                )
+            }
+            lastWord.withLock {
+                $0 = "interrupted: some keys are not restored yet; rerun the command to finish"
+            }
+            let outcome = try await keys.apply { line.show($0) }
+            line.end()
+            Terminal.standardOutput.write("\(outcome)\n")
+            return
+        }
+        line.end()
+        var reader = keys.reader()
+        while let change = try reader.next() {
+            guard Terminal.standardOutput.write("\(change)\n") else {
+                throw CommandFailure(.failed, "cannot write to standard output")
+            }
+        }
+    }
+}

@@ -1,0 +1,3 @@
+import KubectlPlugin
+
+await Plugin.main()
