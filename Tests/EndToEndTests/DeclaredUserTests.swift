@@ -79,6 +79,44 @@ extension EndToEndTests {
             }
         }
 
+        @Test func `a rewind that fails changes no key, and the next one works`() async throws {
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let spec = try LoadedCluster.spec(.ours, 1, network, Self.fields)
+            let cluster = try await RunningCluster.start(spec: spec, inFolder: true)
+            let shop = Tenant("shop", cluster)
+            try await shop.declare()
+            func backUp() async throws -> String {
+                let name = try await cluster.succeed("backup", "create", "quickstart", "-o=name")
+                return String(try #require(name.split { "/\n".contains($0) }.last))
+            }
+            func rewind(_ id: String, to backup: String, until text: String) async throws -> String
+            {
+                let restore = "restore: {id: \(id), from: {backup: \(backup)}}"
+                try await shop.declare(restore, isReady: false)
+                try await eventually("rewind \(id) says \(text)", within: .seconds(60)) {
+                    try await cluster.succeed("get", "eu", "shop", "-o=yaml").contains(text)
+                }
+                return try await cluster.asRoot("get", "/", "--prefix")
+            }
+            let empty = try await backUp()
+            try await cluster.asRoot("put", "/shop/a", "old")
+            let (damaged, intact) = (try await backUp(), try await backUp())
+            try await cluster.asRoot("put", "/shop/b", "new")
+            let current = "/shop/a\nold\n/shop/b\nnew\n"
+
+            #expect(try await rewind("a", to: "absent", until: "phase: Failed") == current)
+            #expect(try await rewind("b", to: empty, until: "only delete") == current)
+            let store = "\(cluster.folder.path)/backups"
+            let files = try FileManager.default.subpathsOfDirectory(atPath: store)
+            let object = try #require(files.first { $0.contains(damaged) && $0.contains(".zst") })
+            var bytes = try readFile("\(store)/\(object)")
+            bytes[bytes.count / 2] ^= 1
+            try Data(bytes).write(to: URL(fileURLWithPath: "\(store)/\(object)"))
+            #expect(try await rewind("c", to: damaged, until: "damaged") == current)
+            #expect(try await rewind("d", to: intact, until: "phase: Done") == "/shop/a\nold\n")
+            await cluster.stop()
+        }
+
         @Test func `usage agrees with a naive count`() async throws {
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
             let cluster = try await RunningCluster.start(

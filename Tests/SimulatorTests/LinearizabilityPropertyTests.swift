@@ -24,11 +24,16 @@ private typealias Checker = LinearizabilityChecker
     func `one wrong answer is rejected by the fast way and by the slow one`(
         seed: Seed,
         spoiling: Spoiling
-    ) {
+    ) throws {
         var random = RandomHistory(seed.generator())
         if spoiling == .lostWrite { random.unknownRate = 0 }
-        let history = random.operations(25)
-        guard let wrong = spoiling.applied(to: history, &random.generator) else { return }
+        var spoiled: [Operation]?
+        // Not every history has an answer of the kind to spoil.
+        for _ in 0..<50 where spoiled == nil {
+            let history = random.operations(25)
+            spoiled = spoiling.applied(to: history, &random.generator)
+        }
+        let wrong = try #require(spoiled)
         for way in [Checker.Way.revisions, .search] {
             guard case .violation(let violation) = Checker.verdict(on: wrong, by: way) else {
                 Issue.record("accepted by \(way)")

@@ -7,6 +7,7 @@ import SwiftProtobuf
 import Synchronization
 import TLS
 import TestKit
+import Testing
 
 /// What clients write while a cluster changes, and what of it was acknowledged.
 final class WriteLedger: Sendable {
@@ -49,8 +50,11 @@ final class WriteLedger: Sendable {
         set { state.withLock { $0.endpoints = newValue } }
     }
 
-    /// The longest time since `forgetWaits` that a writer had nothing acknowledged.
-    var longestWait: Duration { state.withLock { $0.longestWait } }
+    /// Fails if a writer went unanswered since `forgetWaits` for longer than several elections take.
+    func expectNoOutage(sourceLocation: SourceLocation = #_sourceLocation) {
+        let longestWait = state.withLock { $0.longestWait }
+        #expect(longestWait < .seconds(15), sourceLocation: sourceLocation)
+    }
 
     func forgetWaits() { state.withLock { $0.longestWait = .zero } }
 

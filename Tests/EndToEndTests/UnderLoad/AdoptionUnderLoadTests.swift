@@ -55,9 +55,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                 #expect(first["kind"] as? String == "AdoptCluster")
                 let step = first["step"] as? String ?? ""
                 #expect(step.hasSuffix(machines[1].client), "\(step)")
-                print(
-                    "\(theirs) taken over: a writer waited for \(loaded.ledger.longestWait) at most"
-                )
+                loaded.ledger.expectNoOutage()
             }
         }
     }

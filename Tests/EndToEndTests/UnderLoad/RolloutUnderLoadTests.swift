@@ -20,8 +20,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             )
             #expect(Set(loaded.cluster.members()).isDisjoint(with: before))
             try loaded.checkOneAtATime()
-            let wait = loaded.ledger.longestWait
-            print("rolled out to \(loaded.kind): a writer waited for \(wait) at most")
+            loaded.ledger.expectNoOutage()
         }
     }
 
@@ -90,7 +89,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                     }
                     #expect(isOurs == (to == .ours))
                 }
-                print("\(from) -> \(to): a writer waited for \(loaded.ledger.longestWait) at most")
+                loaded.ledger.expectNoOutage()
             }
         }
     }
@@ -108,7 +107,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                 #expect(parts.dropLast().joined(separator: ":") == "http://127.0.0.2")
                 #expect((port..<port + 20).contains(Int(parts.last ?? "") ?? 0), "\(endpoint)")
             }
-            print("\(loaded.kind) moved: a writer waited for \(loaded.ledger.longestWait) at most")
+            loaded.ledger.expectNoOutage()
         }
     }
 
@@ -128,7 +127,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             loaded.ledger.forgetWaits()
             try loaded.edit("storage: { paths: [\(folders.joined(separator: ", "))] }")
             try await loaded.settle(as: LoadedCluster.names(3, 4, 5))
-            print("members moved: a writer waited for \(loaded.ledger.longestWait) at most")
+            loaded.ledger.expectNoOutage()
             for folder in folders {
                 let homes = fileNames(in: folder)
                 #expect(homes.count == 1)
@@ -156,7 +155,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             let versions = members.map { $0["version"] as? String ?? "" }
             #expect(versions.allSatisfy { $0.hasPrefix("3.5.") }, "\(versions)")
             try loaded.checkOneAtATime()
-            print("\(from) -> \(to): a writer waited for \(loaded.ledger.longestWait) at most")
+            loaded.ledger.expectNoOutage()
 
             // There is no way back, and nobody tries it.
             let running = loaded.cluster.members()
@@ -183,7 +182,6 @@ extension EndToEndTests.HealingUnderLoadTests {
         kind: Kind
     ) async throws {
         try await LoadedCluster.with(kind) { loaded in
-            loaded.ledger.forgetWaits()
             try loaded.edit("settings: { heartbeatInterval: 500ms, electionTimeout: 5s }")
             try await loaded.rolledOut(
                 LoadedCluster.names(0, 1, 2),
