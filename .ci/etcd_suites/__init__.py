@@ -1,0 +1,3 @@
+"""The parts of .ci/etcd-suites."""
+
+SUITES = ("e2e", "common", "robustness")

@@ -1,0 +1,66 @@
+"""Reads expected.toml, whose first lines describe the format."""
+
+import re
+import tomllib
+from collections import Counter
+from dataclasses import dataclass
+from pathlib import Path
+
+from benchmarking import Failed
+
+from . import SUITES
+
+LIST = Path(__file__).with_name("expected.toml")
+# The outcomes that each value of `expect` allows.
+ALLOWED = {
+    "pass": ["pass"],
+    "fail": ["fail"],
+    "skip": ["skip"],
+    "unstable": ["pass", "fail"],
+    "omit": [],
+}
+
+
+@dataclass(frozen=True)
+class Expectation:
+    suite: str
+    name: str
+    expect: str
+    reason: str = ""
+    symptom: str = ""
+    cases: str = ""
+    timeout: int = 900
+
+    @property
+    def id(self) -> str:
+        return f"{self.suite}/{self.name}"
+
+    def check(self) -> None:
+        if self.expect not in ALLOWED:
+            raise ValueError(f"{self.id}: expect must be one of {', '.join(ALLOWED)}")
+        if self.expect != "pass" and not self.reason:
+            raise ValueError(f"{self.id} needs a reason")
+        if "fail" in ALLOWED[self.expect] and not self.symptom:
+            raise ValueError(f"{self.id} needs a symptom")
+        re.compile(self.symptom)
+        re.compile(self.cases)
+
+
+def parse(text: str) -> tuple[str, list[Expectation]]:
+    """Returns the release of etcd that the list is for, and its tests."""
+    try:
+        document = tomllib.loads(text)
+        tests = []
+        for group in document["group"]:
+            names = {suite: group.pop(suite, "").split() for suite in SUITES}
+            tests += [Expectation(s, name, **group) for s in SUITES for name in names[s]]
+        for test in tests:
+            test.check()
+        for name, count in Counter(test.id for test in tests).items():
+            if count > 1:
+                raise ValueError(f"{name} is listed {count} times")
+        return document["release"], tests
+    except KeyError as error:
+        raise Failed(f"{LIST}: {error} is missing") from error
+    except (TypeError, ValueError, re.error) as error:
+        raise Failed(f"{LIST}: {error}") from error
