@@ -9,6 +9,7 @@ from pathlib import Path
 
 # Where the tests ask the first, second and third member for their failpoints.
 FAILPOINT_PORTS = (12381, 22381, 32381)
+NO_ROUTE = "etcd-suites: attempts to reach an address outside loopback:"
 
 
 class NoFailpoints(BaseHTTPRequestHandler):
@@ -47,7 +48,7 @@ def main() -> int:
             threading.Thread(target=server.serve_forever, daemon=True).start()
     status = subprocess.run(sys.argv[1:], check=False).returncode
     if count := unroutable():
-        print(f"\netcd-suites: attempts to reach an address outside loopback: {count}")
+        print(f"\n{NO_ROUTE} {count}")
     return status
 
 

@@ -78,6 +78,8 @@ class Sandbox:
             environment["LIST_NO_FAILPOINTS"] = "true"
         log = logs / "test.log"
         status = self.execute(test.suite, flags, log, test.timeout + GRACE, environment)
+        if self.closed:
+            raise Failed("the run was interrupted")
         return verdicts.read(test.name, log.read_text(errors="replace"), status)
 
     def execute(

@@ -6,6 +6,7 @@ from benchmarking import Failed
 
 from . import expectations, verdicts
 from .expectations import Expectation
+from .init import NO_ROUTE
 
 PASSED = "=== RUN   TestA\n--- PASS: TestA (0.10s)\nPASS\n"
 SKIPPED = "--- SKIP: TestA (0.00s)\nPASS\n"
@@ -63,7 +64,7 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(verdicts.surprise(test, result), "the binary has no such test")
 
     def test_leaving_loopback_is_a_surprise_even_after_a_pass(self) -> None:
-        self.assertIn("loopback", surprise("pass", f"{PASSED}{verdicts.NO_ROUTE} 1\n", 0) or "")
+        self.assertIn("loopback", surprise("pass", f"{PASSED}{NO_ROUTE} 1\n", 0) or "")
 
     def test_a_binary_must_have_exactly_the_listed_tests(self) -> None:
         listed = parse('expect = "pass"\ne2e = "TestA TestB/one"\ncommon = "TestC"')
@@ -92,3 +93,15 @@ class List(unittest.TestCase):
         omitted = {test.name for test in tests if test.expect == "omit"}
         outside = {"TestEtcdPeerLocalAddr", "TestCtlV3MemberAddAsLearnerWithOneMemberDown"}
         self.assertLessEqual(outside, omitted)
+
+    def test_a_block_without_effect_does_not_cover_a_violation(self) -> None:
+        _, tests = expectations.parse(expectations.LIST.read_text())
+        test = next(test for test in tests if test.name.endswith("/Issue20221"))
+        blocked = (
+            "network.go:75: Blackholing traffic\n"
+            "main_test.go:142: failed triggering failpoint, err: context deadline exceeded\n"
+        )
+        for verdict, known in (("Timeout", True), ("illegal", False)):
+            log = f"{blocked}main_test.go:118: linearization: {verdict}\n"
+            result = verdicts.read(test.name, log, 1)
+            self.assertEqual(verdicts.surprise(test, result) is None, known)

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from benchmarking import Failed
 
 from .expectations import ALLOWED, LIST, Expectation
+from .init import NO_ROUTE
 
 # The output of a server can precede this on its line.
 REPORT = re.compile(r"--- (PASS|FAIL|SKIP): (\S+) \([\d.]+s\)")
 # These goroutines belong to the test binary. It has them with etcd too.
 LEAK = "Unexpected goroutines running after all test(s)"
-NO_ROUTE = "etcd-suites: attempts to reach an address outside loopback:"
 
 
 @dataclass(frozen=True)
