@@ -1,0 +1,157 @@
+"""A site: one operator with a state directory, and the cluster and users that it runs."""
+
+import contextlib
+import json
+import os
+import re
+import ssl
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime
+from pathlib import Path
+
+from benchmarking import Json
+from benchmarking.local import Operator
+from benchmarking.processes import anonymous_mib, command_lines, status_field
+from benchmarking.resources import CLUSTER, true_since
+from benchmarking.rpc import Endpoint, tls_context
+
+from . import BACKUP_INTERVAL, FLUSH_INTERVAL, USERS
+from .growth import FILES, MEMORY, OPEN_FILES, THREADS
+from .history import Level, Status
+
+STORES = ("first-store", "second-store")
+# Seconds that a client waits for a response.
+TIMEOUT = 3
+# Nothing that the soak does should cause these events.
+BAD_EVENTS = ("Failing", "DataDiffers", "DataDiverged", "OperatorStuck", "BackupDamaged")
+
+
+def seconds(text: str) -> float:
+    return datetime.fromisoformat(text).timestamp()
+
+
+def cluster_id(status: Json) -> int:
+    return int(status.get("clusterID", "0"), 16)
+
+
+def saved_point(status: Json) -> tuple[int, float]:
+    """The revision and time up to which the status says that the stores have all changes."""
+    end = status.get("backup", {}).get("recoverable", {}).get("to", {})
+    return (end["revision"], seconds(end["time"])) if "time" in end else (0, 0)
+
+
+class Site(Operator):
+    def __init__(self, binary: Path, root: Path, number: int) -> None:
+        (root / f"site-{number}").mkdir()
+        super().__init__(binary, root / f"site-{number}")
+        self.name, self.number = self.directory.name, number
+        self.logins: dict[str, ssl.SSLContext] = {}
+
+    def create(self, standby: Json | None = None) -> None:
+        first, second = ({"file": {"path": str(self.directory.parent / each)}} for each in STORES)
+        retention = {"policy": "KeepLast", "keepLast": 3}
+        spec: Json = {
+            "replicas": 3,
+            "network": {"basePort": 24000 + 20 * (self.number % 100)},
+            "tls": {"mode": "Auto"},
+            "auth": {"enabled": True},
+            "settings": {
+                "snapshotCount": 1000,
+                "autoCompaction": {"mode": "Periodic", "retention": "2m"},
+            },
+            "healing": {"quorumLoss": {"after": "5s"}},
+            "backup": {
+                "schedule": f"@every {BACKUP_INTERVAL}s",
+                "continuous": {"enabled": True, "flushInterval": f"{FLUSH_INTERVAL}s"},
+                "store": first,
+                "retention": retention,
+                "secondary": {"store": second, "retention": retention},
+            },
+        }
+        if standby is not None:
+            source = {"cluster": f"default/{CLUSTER}", "store": first}
+            spec["standby"] = source | {"secondary": {"store": second}} | standby
+        for user in USERS:
+            permissions = [{"prefix": f"/{user}/", "access": "ReadWrite"}]
+            self.declare({user: {"cluster": CLUSTER, "permissions": permissions}}, "EtcdUser")
+        self.declare({CLUSTER: spec})
+        self.start()
+
+    @contextlib.contextmanager
+    def editing(self) -> Iterator[Json]:
+        """Commands edit the spec file too, so it is read each time."""
+        text = (self.specs / f"{CLUSTER}.json").read_text()
+        spec = json.loads(text)["spec"]
+        yield spec
+        if spec != json.loads(text)["spec"]:
+            self.declare({CLUSTER: spec})
+
+    def log_in(self) -> None:
+        for user in USERS:
+            files = self.directory / user
+            self.run("credentials", CLUSTER, "--user", user, "--output-dir", files)
+            context = tls_context(files / "ca.crt")
+            context.load_cert_chain(files / "tls.crt", files / "tls.key")
+            self.logins[user] = context
+
+    def endpoints_for(self, user: str) -> list[Endpoint]:
+        if not (login := self.logins.get(user)):
+            return []
+        return [replace(each, tls=login, timeout=TIMEOUT) for each in self.endpoints()]
+
+    def processes(self) -> dict[int, str]:
+        """What each of the site's long-running processes is."""
+        found, own = {}, self.pids()
+        for pid, arguments in command_lines():
+            if pid not in own:
+                continue
+            if names := [each for each in arguments if each.startswith("--name=")]:
+                found[pid] = "member " + names[0].removeprefix("--name=")
+            elif arguments[1:2] == ["run"]:
+                found[pid] = "operator"
+            else:
+                found[pid] = "job " + " ".join(arguments[1:3])
+        return found
+
+    def members(self) -> dict[str, int]:
+        """The process of each running member. The status is outdated while no operator runs."""
+        found = ((what.split(), pid) for pid, what in self.processes().items())
+        return dict(sorted((what[1], pid) for what, pid in found if what[0] == "member"))
+
+    def observe(self) -> Status:
+        has_operator = self.process is not None
+        status = self.status()
+        # A standby is Ready without serving.
+        is_ready = true_since(status, "Ready") and status["phase"] != "Standby"
+        claims = bool(is_ready or true_since(status, "Available"))
+        return Status(time.time(), cluster_id(status), has_operator, claims, *saved_point(status))
+
+    def levels(self) -> Iterator[Level]:
+        now = time.time()
+        for pid, what in self.processes().items():
+            owner = f"{self.name} {what} (process {pid})"
+            # A process may exit at any time.
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                yield Level(now, owner, OPEN_FILES, len(os.listdir(f"/proc/{pid}/fd")))
+                yield Level(now, owner, MEMORY, anonymous_mib(pid))
+                yield Level(now, owner, THREADS, status_field(pid, "Threads"))
+        # The trash is the administrator's to empty, and a member keeps the logs of four runs.
+        count = 0
+        for _, directories, names in os.walk(self.state):
+            directories[:] = set(directories) - {"trash"}
+            count += sum(not re.fullmatch(r"member\.log\.[1-4]", name) for name in names)
+        role = "as a standby" if "standby" in self.status() else "serving"
+        yield Level(now, f"{self.name} state directory, {role}", FILES, count)
+
+    def complaints(self) -> Iterator[str]:
+        """Crashes and damage, which healing would otherwise hide."""
+        for reason in BAD_EVENTS:
+            yield from (f"{self.name} reported {reason}: {each}" for each in self.events(reason))
+        for directory, _, names in os.walk(self.directory):
+            for log in (Path(directory, name) for name in names if ".log" in name):
+                # Logs are rotated and moved to the trash.
+                with contextlib.suppress(FileNotFoundError):
+                    if crash := re.search(rb"Fatal error.*|\*\*\* Signal.*", log.read_bytes()):
+                        yield f"{log} has a crash: {crash[0].decode(errors='replace')}"
