@@ -12,6 +12,7 @@ from pathlib import Path
 
 from benchmarking import Failed, Json
 from benchmarking.local import kill
+from benchmarking.processes import command_lines
 from benchmarking.resources import CLUSTER
 from benchmarking.syncs import Syncs
 
@@ -158,10 +159,8 @@ class Events:
         self.expect_rollout()
         with self.primary.editing() as spec:
             count = spec["settings"]["snapshotCount"] = 1000 + self.count
-        flag = f"--snapshot-count={count}\0".encode()
-        self.goals["all members have the setting"] = lambda _: all(
-            flag in Path(f"/proc/{pid}/cmdline").read_bytes()
-            for pid in self.primary.members().values()
+        self.goals["all members have the setting"] = lambda _: (
+            sum(f"--snapshot-count={count}" in line for _, line in command_lines()) == 3
         )
         return f"snapshotCount {count}"
 

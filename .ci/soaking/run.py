@@ -19,9 +19,10 @@ from .events import Events
 from .history import History
 from .sites import STORES, cluster_id, saved_point, seconds
 
-# Seconds from the end of a round's faults until all is well again. A failed backup is retried
-# after one minute, and then after two more.
-RECOVERY = 240
+# Seconds for which stalled disks keep Ready False afterwards, with one of these reasons.
+AFTERMATH, AFTERMATH_REASONS = 300, ("LeaderUnstable", "SlowDisk")
+# Seconds from the end of a round's faults until all is well again. Rollouts wait for the aftermath.
+RECOVERY = AFTERMATH + 90
 
 
 class Soak:
@@ -44,7 +45,13 @@ class Soak:
                 for site in (self.events.primary, self.events.standby):
                     self.history.levels.extend(site.levels())
 
-    def missing(self, since: float) -> list[str]:
+    def is_in_aftermath(self, status: Json) -> bool:
+        """The next round need not wait for this to pass, or there would be few rounds."""
+        [reason] = (each["reason"] for each in status["conditions"] if each["type"] == "Ready")
+        is_recent = time.time() < self.events.stalled_until + AFTERMATH
+        return is_recent and reason in AFTERMATH_REASONS and status["phase"] == "Running"
+
+    def missing(self, since: float, is_last: bool) -> list[str]:
         """What is not well yet. Only news from after `since` counts, as a status can be stale."""
         events = self.events
         status, standby = events.primary.status(), events.standby.status()
@@ -54,7 +61,9 @@ class Soak:
         followed: Json = standby.get("standby", {})
         conditions = {
             "the operators run": not events.restarts,
-            "the cluster is Ready": is_steady(status) and len(healthy_voters(status)) == 3,
+            "the cluster is Ready": is_steady(status)
+            or (not is_last and self.is_in_aftermath(status)),
+            "three voters are healthy": len(healthy_voters(status)) == 3,
             "the status lists the members that run": listed == running,
             "all users can write": all(
                 client.served[0] == cluster_id(status) and client.served[1] > since
@@ -69,11 +78,13 @@ class Soak:
         }
         return [*events.goals, *(what for what, holds in conditions.items() if not holds)]
 
-    def recover(self) -> None:
+    def recover(self, is_last: bool = False) -> None:
         events = self.events
         events.pause(max(events.stalled_until, *events.restarts.values(), 0) - time.time())
         begin = since = time.time()
-        while missing := self.missing(since):
+        slowest = "nothing"
+        while missing := self.missing(since, is_last):
+            slowest = missing[0]
             for task in filter(Future.done, self.tasks):
                 task.result()
             if time.time() > begin + RECOVERY:
@@ -82,7 +93,7 @@ class Soak:
             if events.goals:
                 since = time.time()
             events.pause(0.5)
-        events.note(f"recovered after {time.time() - begin:.0f} s")
+        events.note(f"recovered after {time.time() - begin:.0f} s; last to come true: {slowest}")
         # The manual's last step of a promotion.
         with events.primary.editing() as spec:
             spec.pop("standby", None)
@@ -156,12 +167,15 @@ class Soak:
             with background(self.watch, *(client.run for client in self.clients)) as self.tasks:
                 self.recover()
                 self.disturb(minutes)
+                self.recover(is_last=True)
             for task in self.tasks:
                 task.result()
             self.check()
             self.report()
+        except Exception:
+            with (self.directory / "history.json").open("w") as file:
+                json.dump(dataclasses.asdict(self.history), file)
+            raise
         finally:
             events.primary.stop()
             events.standby.stop()
-            with (self.directory / "history.json").open("w") as file:
-                json.dump(dataclasses.asdict(self.history), file)

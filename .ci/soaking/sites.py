@@ -24,8 +24,11 @@ from .history import Level, Status
 STORES = ("first-store", "second-store")
 # Seconds that a client waits for a response.
 TIMEOUT = 3
-# Nothing that the soak does should cause these events.
-BAD_EVENTS = ("Failing", "DataDiffers", "DataDiverged", "OperatorStuck", "BackupDamaged")
+# Crashes and events that nothing in the soak should cause. It kills only with signal 9.
+ALARMING = re.compile(
+    r"Fatal error.*|\*\*\* Signal.*|\S+ was killed by signal (?!9\b).*"
+    r"|  (Failing|DataDiffers|DataDiverged|DataDamaged|OperatorStuck|BackupDamaged)  .*"
+)
 
 
 def seconds(text: str) -> float:
@@ -147,11 +150,9 @@ class Site(Operator):
 
     def complaints(self) -> Iterator[str]:
         """Crashes and damage, which healing would otherwise hide."""
-        for reason in BAD_EVENTS:
-            yield from (f"{self.name} reported {reason}: {each}" for each in self.events(reason))
         for directory, _, names in os.walk(self.directory):
             for log in (Path(directory, name) for name in names if ".log" in name):
                 # Logs are rotated and moved to the trash.
                 with contextlib.suppress(FileNotFoundError):
-                    if crash := re.search(rb"Fatal error.*|\*\*\* Signal.*", log.read_bytes()):
-                        yield f"{log} has a crash: {crash[0].decode(errors='replace')}"
+                    if line := ALARMING.search(log.read_text(errors="replace")):
+                        yield f"{log} has: {line[0].strip()}"
