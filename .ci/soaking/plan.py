@@ -1,6 +1,5 @@
 """Draws the events from a seed."""
 
-import itertools
 import random
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -35,7 +34,7 @@ def rounds(seed: int, names: tuple[str, ...]) -> Iterator[list[Event]]:
     """An event, and up to two faults that overlap it. Each name comes up before any repeats."""
     draw = random.Random(f"{seed} {names}")
     faults = [name for name in names if name in FAULTS + OPERATOR_FAULTS]
-    for _ in itertools.count():
+    while True:
         for first in draw.sample(names, len(names)):
             chosen = [first, *draw.sample(faults, draw.choice((0, 1, 1, 2)))]
             yield [Event(name, draw.uniform(0, 3), draw.random(), draw.random()) for name in chosen]

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from . import checks, growth, plan
 from .history import Fork, History, Level, Read, Status, Trespass, Write
+from .sites import ALARMING
 
 OLD, NEW = 1, 2
 BUMP = 10**9
@@ -141,6 +142,14 @@ class Growth(unittest.TestCase):
             path = f"/store/default/db/uid-1/{name}"
             self.assertEqual(list(growth.surplus([path] * 2, 60, 1)), [])
             self.assertEqual(len(list(growth.surplus([path] * 40, 60, 1))), 1)
+
+
+class Logs(unittest.TestCase):
+    def test_a_crash_or_damage_is_alarming_but_a_kill_is_not(self) -> None:
+        self.assertNotRegex("10:16:52  db  Killed  db-1 was killed by signal 9", ALARMING)
+        self.assertRegex("10:16:52  db  Killed  db-1 was killed by signal 11", ALARMING)
+        self.assertRegex("10:16:52  db  DataDiffers  db-1 has another hash", ALARMING)
+        self.assertRegex("Raft/Log.swift:1: Fatal error: the log has a gap", ALARMING)
 
 
 class Plan(unittest.TestCase):
