@@ -13,7 +13,7 @@ from pathlib import Path
 from benchmarking import Failed, Json
 from benchmarking.local import kill
 from benchmarking.processes import command_lines
-from benchmarking.resources import CLUSTER
+from benchmarking.resources import CLUSTER, healthy_voters
 from benchmarking.syncs import Syncs
 
 from . import FLUSH_INTERVAL
@@ -25,6 +25,7 @@ from .sites import Site, cluster_id, saved_point, seconds
 # Seconds of writes that a restore of `latest` or a promotion may lose: the flush interval, and the
 # time that the upload takes.
 UNSAVED = FLUSH_INTERVAL + 2
+HOURLY_LIMIT = "one replacement per cluster per hour"
 
 
 class Events:
@@ -131,7 +132,21 @@ class Events:
         return ", ".join(victims)
 
     def wipe_member(self, event: Event) -> str:
-        return self.wipe(self.victims(event))
+        """The operator replaces one voter an hour. For another, it needs the `replace` command."""
+        site, victims = self.primary, self.victims(event)
+        may_be_held = time.time() < site.last_replacement + 3600
+
+        def is_removed(status: Json) -> bool:
+            site.last_replacement = time.time()
+            listed = [each["name"] for each in status["members"] if each["name"] in victims]
+            is_held = any(HOURLY_LIMIT in each["message"] for each in status["conditions"])
+            if listed and may_be_held and is_held and len(healthy_voters(status)) == 2:
+                self.note("replace: " + site.run("replace", *listed).strip())
+                return True
+            return not listed
+
+        self.goals["the wiped member is removed"] = is_removed
+        return self.wipe(victims)
 
     def wipe_majority(self, event: Event) -> str:
         fork = self.promise("the recovery")

@@ -51,6 +51,7 @@ class Site(Operator):
         super().__init__(binary, root / f"site-{number}")
         self.name, self.number = self.directory.name, number
         self.logins: dict[str, ssl.SSLContext] = {}
+        self.last_replacement = 0.0
 
     def create(self, standby: Json | None = None) -> None:
         first, second = ({"file": {"path": str(self.directory.parent / each)}} for each in STORES)
