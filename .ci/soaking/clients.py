@@ -18,7 +18,9 @@ from .history import History, Read, Trespass, Write
 # writes one again, so no loss is hidden by the next write.
 KEYS, WRITES_PER_READ, READS_PER_CONNECTION = 100, 20, 10
 PAUSE = 0.1
-VALUE_BYTES = 200
+# A member's Raft log grows to 5,000 entries or 4 MiB, whichever is more. Smaller values would take
+# so long to fill it that its growth would count as a leak.
+VALUE_BYTES = 1000
 
 
 def prefix_of(user: str) -> bytes:
