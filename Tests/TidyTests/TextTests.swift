@@ -40,7 +40,8 @@ import Testing
 
     @Test func `nothing is public, because what ships are programs`() throws {
         for file in try SourceTree.files(in: "Sources", endingIn: ".swift") {
-            for (number, line) in file.lines.enumerated() {
+            // Swift has no narrower way to re-export a module.
+            for (number, line) in file.lines.enumerated() where !line.contains("@_exported") {
                 #expect(!isPublic(line), "\(file.path):\(number + 1)")
             }
         }

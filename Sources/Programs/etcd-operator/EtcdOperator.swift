@@ -3,8 +3,8 @@ import KubectlPlugin
 import Machine
 import Verbs
 
-/// The command line. Commands/ has the verbs of this program alone, and Backend/ serves those that it
-/// shares with the kubectl plugin.
+/// The command line. Commands/ has the verbs of this program alone, and Backend/ serves those that
+/// it shares with the kubectl plugin.
 @main
 struct EtcdOperator: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

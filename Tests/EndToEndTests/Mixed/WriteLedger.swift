@@ -50,7 +50,7 @@ final class WriteLedger: Sendable {
         set { state.withLock { $0.endpoints = newValue } }
     }
 
-    /// Fails if a writer went unanswered since `forgetWaits` for longer than several elections take.
+    /// Fails if, since `forgetWaits`, a writer waited for longer than several elections take.
     func expectNoOutage(sourceLocation: SourceLocation = #_sourceLocation) {
         let longestWait = state.withLock { $0.longestWait }
         #expect(longestWait < .seconds(15), sourceLocation: sourceLocation)
