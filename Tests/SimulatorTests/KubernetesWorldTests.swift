@@ -12,12 +12,13 @@ import Testing
 
     /// `KUBERNETES_SEEDS=n` runs so many.
     @Test func `the operator breaks no rule in a fixed batch of seeds`() async throws {
-        let count = environment("KUBERNETES_SEEDS") ?? "20"
+        let count = environment("KUBERNETES_SEEDS") ?? "22"
         let summary = try await expectNoViolation(["--first", "1", "--seeds", count])
-        guard summary.seeds >= 20 else { return }
+        guard summary.seeds >= 22 else { return }
         let counters = [
             "stepBootstrapped", "stepMemberPromoted", "stepRolledOut", "podEvicted",
-            "replacementGranted", "replacementRefused",
+            "replacementGranted", "replacementRefused", "adoptionCompleted", "adoptionCanceled",
+            "roomMade",
         ]
         for counter in counters {
             let reached: Int = summary.occasions[counter] ?? 0
