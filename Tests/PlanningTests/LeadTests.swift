@@ -65,6 +65,16 @@ import Testing
         #expect(status.condition(.available)?.status == .true)
     }
 
+    @Test func `lost data is reported before a slow disk, and only once`() throws {
+        let seen = Orders.voters(5).lost(1).ended(2).with(2) { $0.directory = .unknown("EIO") }
+            .with(3) { $0.slowSyncs = 9 }
+        let status = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        let degraded = try #require(status.condition(.degraded))
+        #expect(degraded.reason != "SlowDisk" && status.condition(.ready)?.reason != "SlowDisk")
+        #expect(degraded.message.ranges(of: "orders-1 has lost its data").count == 1)
+        #expect(degraded.message.contains("check its disk"))
+    }
+
     @Test func `rule 17: a leader with others that do not serve stays where it is`() {
         let seen = Orders.healthy().with(0) { $0.slowSyncs = 9 }
             .hanging(1, for: .seconds(5)).hanging(2, for: .seconds(5))

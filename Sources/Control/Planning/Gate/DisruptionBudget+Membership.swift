@@ -152,7 +152,7 @@ extension DisruptionBudget {
         if !isRoutine, let last = cluster.record.recentVoterReplacement(at: cluster.seen.now.wall) {
             return held(
                 "not replacing it yet: \(last.member) was replaced at \(last.at), and the limit is "
-                    + "one replacement per cluster per hour"
+                    + "one replacement per cluster per hour; to go ahead, use the replace command"
             )
         }
         guard fleet.replacing >= FleetObservation.mostReplacing else { return nil }

@@ -47,13 +47,16 @@ extension ClusterStatus {
             set(.available, (unserved, mayServe ? .refused : .notServing, health), at: now)
         }
 
-        var problems = plan.notes.filter { $0.weight == .degraded }
+        let faults = plan.notes.filter { $0.weight == .degraded }
+        // A member with a slow disk still serves, so any other problem names the condition.
+        var problems =
+            faults.filter { $0.reason != .slowDisk } + faults.filter { $0.reason == .slowDisk }
         if problems.isEmpty, let alarm = seen.quotaAlarm { problems = [alarm] }
         let degraded: ConditionValue =
             if let failure {
                 (.true, .stepFailed, failure)
             } else if let first = problems.first {
-                (.true, first.reason, problems.map(\.message).joined(separator: "; "))
+                (.true, first.reason, problems.summary)
             } else if endpoints.isEmpty || isStopped || healthy == voters {
                 (.false, .asExpected, "")
             } else {
@@ -114,6 +117,15 @@ extension ClusterStatus {
     package mutating func markStalled(reason: String, message: String, at now: Timestamp) {
         set(.reconciling, .false, reason: reason, message: "", at: now)
         set(.stalled, .true, reason: reason, message: message, at: now)
+    }
+}
+
+extension [Note] {
+    /// Leaves out a message that another one continues.
+    fileprivate var summary: String {
+        let messages = map(\.message)
+        return messages.filter { message in !messages.contains { $0.hasPrefix("\(message); ") } }
+            .joined(separator: "; ")
     }
 }
 
