@@ -69,6 +69,7 @@ import Testing
             let other = try await salvage(by: "echo 'no'; \(end)")
             #expect(other.hasPrefix("process: ") && other.hasSuffix("failed: no"), "\(other)")
         }
+        #expect(try await salvage(by: "kill -9 $$").hasSuffix("failed: killed by signal 9"))
         let silent = try await salvage(by: "true")
         #expect(silent.hasPrefix("process: `snapshot salvage` printed no result"))
     }

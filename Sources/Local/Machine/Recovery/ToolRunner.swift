@@ -38,7 +38,10 @@ package struct ToolRunner: Sendable {
         let status = process.takeStatus()
         guard status == .code(0) else {
             if Task.isCancelled { throw OperatorError(.process, "the operator is stopping") }
-            let last = output.split(separator: "\n").last.map(String.init) ?? ""
+            var last = output.split(separator: "\n").last.map(String.init) ?? ""
+            if last.isEmpty, case .signal(let number)? = status {
+                last = "killed by signal \(number)"
+            }
             // The operator runs its background jobs as this path, which means nothing to a user.
             let name = program == "/proc/self/exe" ? "job" : program
             throw OperatorError(
