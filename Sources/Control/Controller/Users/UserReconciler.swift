@@ -42,6 +42,7 @@ struct UserReconciler: Sendable {
     private let writer: CredentialsWriter
     private let clocks: Clocks
     private let memory: RebuildMemory
+    private let startedAt: Duration
     private var baseline: (value: Baseline, at: Duration)?
     private var checked: [String: Checked] = [:]
     /// The same for the permissions alone, which are applied first.
@@ -69,6 +70,7 @@ struct UserReconciler: Sendable {
         self.ports = ports
         clocks = executor.clocks
         memory = executor.memory
+        startedAt = clocks.monotonicNow()
         writer = CredentialsWriter(store: ports.store, certificates: executor.certificates)
     }
 
@@ -224,6 +226,11 @@ struct UserReconciler: Sendable {
                 let role = UserObservation.rolePrefix + name
                 if found.roles?.contains(role) == true { spared.append(name) }
                 continue
+            }
+            // Its file may have vanished just before this operator started.
+            guard clocks.monotonicNow() - startedAt >= Self.deletionDelay else {
+                isUnfinished = true
+                return
             }
             let account = Account(name: name, password: "")
             try await perform(found.changes(toRemove: name), .delete, account, at: url)
