@@ -28,7 +28,7 @@ def prefix_of(user: str) -> bytes:
 
 
 def number_in(value: bytes) -> int:
-    """-1, which nobody writes, for a value that is damaged."""
+    """Returns -1 for a damaged value; no client writes that number."""
     return int(value) if value.isdigit() and len(value) == VALUE_BYTES else -1
 
 

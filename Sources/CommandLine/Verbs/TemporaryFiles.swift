@@ -2,13 +2,12 @@ import Essentials
 import Libc
 package import Synchronization
 
-/// What a program that is interrupted in the middle of something has to say; nil: nothing.
+/// The message to print if the program is interrupted; nil for none.
 package let lastWord = Mutex<String?>(nil)
 
-/// From here on a signal that ends the program removes these files before: they hold secrets, or
-/// half of something that would look like all.
+/// Deletes these files if a signal ends the program: they hold secrets, or are incomplete.
 ///
-/// - Parameter first: What is ended before that.
+/// - Parameter first: Runs before they are deleted.
 package func removeWhenInterrupted(_ paths: [String], first: @escaping @Sendable () -> Void = {}) {
     let interruption = Interruption()
     Task {
@@ -21,10 +20,10 @@ package func removeWhenInterrupted(_ paths: [String], first: @escaping @Sendable
     }
 }
 
-/// Runs with a folder for files that nobody needs afterwards. It is gone when this returns: whoever
-/// prints may be ended by a reader that has seen enough.
+/// Runs `body` with a temporary directory, which is deleted on return or interruption. Print only
+/// afterwards: a closed pipe ends the program without cleaning up.
 ///
-/// - Parameter whenInterrupted: Ends what still uses them.
+/// - Parameter whenInterrupted: Stops whatever still uses the directory.
 package func withFolder<Result>(
     _ body: (String) async throws -> Result,
     whenInterrupted: @escaping @Sendable () -> Void = {}
