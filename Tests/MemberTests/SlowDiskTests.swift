@@ -62,6 +62,10 @@ import Testing
         write(20, on: leader)
         #expect(member.isBehind && member.pendingSyncMilliseconds >= 3_000)
         #expect(member.diskStall?.contains("WAL sync") == true)
+        // Until the next tick, it still describes the sync that was late.
+        world.stage.healDisk(follower)
+        #expect(world.run(atMost: 1_000) { member.pendingSyncMilliseconds < 1_000 })
+        #expect(member.diskStall?.hasSuffix(" 0s") != true)
         expectRecovery()
     }
 

@@ -13,7 +13,8 @@ struct SlowDisk {
     var commit = (index: LogIndex.zero, at: Tick(0))
     /// The size of the entries that were accepted since applying stopped.
     var blockedBytes = 0
-    var isStalled = false
+    /// Describes the stall as of the last tick; nil if there was none.
+    var stall: String?
     var isBehind = false
 }
 
@@ -27,12 +28,7 @@ extension Member {
     }
 
     /// Set while a sync is so late that the member is not ready.
-    package var diskStall: String? {
-        guard slowDisk.isStalled else { return nil }
-        let file = walTicks >= backendTicks ? "WAL" : "database"
-        let seconds = pendingSyncMilliseconds / 1000
-        return "disk is stalled: a \(file) sync has not finished for \(seconds)s"
-    }
+    package var diskStall: String? { slowDisk.stall }
 
     /// Its disk is stalled while the other members go on, so clients are better served by those.
     package var isBehind: Bool { slowDisk.isBehind }
@@ -113,8 +109,11 @@ extension Member {
     }
 
     private func note(isStalled: Bool, isBehind: Bool) {
-        let wasStalled = slowDisk.isStalled
-        slowDisk.isStalled = isStalled
+        let wasStalled = slowDisk.stall != nil
+        let file = walTicks >= backendTicks ? "WAL" : "database"
+        let seconds = pendingSyncMilliseconds / 1000
+        slowDisk.stall =
+            isStalled ? "disk is stalled: a \(file) sync has not finished for \(seconds)s" : nil
         if isStalled != wasStalled {
             if let diskStall {
                 logger.warning("\(diskStall)")
