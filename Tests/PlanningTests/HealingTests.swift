@@ -132,6 +132,9 @@ import Testing
         var seen = lost(after: .dataLost)
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.last?.reason == .replacementHeld)
+        #expect(
+            plan(seen).notes.last?.message.hasSuffix("`etcd-operator replace orders-1`") == true
+        )
         var ephemeral = seen
         ephemeral.spec.storage.isEphemeral = true
         #expect(plan(ephemeral).steps.count == 1)

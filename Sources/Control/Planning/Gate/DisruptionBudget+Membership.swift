@@ -150,9 +150,13 @@ extension DisruptionBudget {
         // With ephemeral storage, every deleted Pod takes its data along. That implicates nothing.
         let isRoutine = cluster.spec.storage.isEphemeral && member.directory == .gone
         if !isRoutine, let last = cluster.record.recentVoterReplacement(at: cluster.seen.now.wall) {
+            let name = cluster.record.cluster
+            let program = cluster.record.isOnKubernetes ? "kubectl etcd-operator" : "etcd-operator"
+            let target = ClusterName(namespace: name.namespace, name: member.name).argument
             return held(
                 "not replacing it yet: \(last.member) was replaced at \(last.at), and the limit is "
-                    + "one replacement per cluster per hour; to go ahead, use the replace command"
+                    + "one replacement per cluster per hour; to go ahead, run "
+                    + "`\(program) replace \(target)`"
             )
         }
         guard fleet.replacing >= FleetObservation.mostReplacing else { return nil }
