@@ -12,6 +12,11 @@ void clinux_share_arenas(void) {
     mallopt(M_ARENA_MAX, 2);
 }
 
+void clinux_unmap_large_blocks(void) {
+    // This is the default. Setting it keeps glibc from raising it to the largest block freed so far.
+    mallopt(M_MMAP_THRESHOLD, 128 << 10);
+}
+
 void clinux_retain_free_memory(void) {
     // Either setting ends glibc's adjustment of both, so set both or neither.
     retains = mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD) == 1 &&

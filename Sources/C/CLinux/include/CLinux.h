@@ -61,6 +61,8 @@ int clinux_raise_descriptors(void);
 /// Makes all threads share two malloc arenas. By default there are eight for each core, and work
 /// that moves between threads leaves free memory in all of them.
 void clinux_share_arenas(void);
+/// Makes free(3) return each large block to the system at once.
+void clinux_unmap_large_blocks(void);
 
 /// Makes malloc keep freed memory for reuse instead of unmapping it and faulting it in again. Call
 /// it before starting threads.

@@ -80,6 +80,7 @@ struct Run: AsyncParsableCommand, ServiceCommand {
         try checkSpecs()
         try checkMemberBinary()
         raiseFileLimit()
+        returnLargeBuffersToSystem()
         // With --stop-on-exit members are not meant to stay.
         for warning in stopOnExit ? [] : ServiceContext().warnings {
             Terminal.standardError.write("warning: \(warning)\n")
