@@ -100,6 +100,19 @@ import Testing
         #expect(fromFile.origin == nil && fromFile.warning?.contains("no backup yet") == true)
     }
 
+    @Test(arguments: [(50, false), (200, true)] as [(Int64, Bool)])
+    func `another cluster's untrusted backup is mentioned if it is newer`(
+        time: Int64,
+        isMentioned: Bool
+    ) throws {
+        let found = try course { store in
+            let backup = store.backup("b-1", 30, at: time)
+            store.contents.unsealed = [backup.name]
+        }
+        #expect(found.warning == nil && found.base == nil)
+        #expect((found.notice?.contains("not encrypted") == true) == isMentioned)
+    }
+
     @Test func `newer data that cannot be used is reported`() throws {
         let plain = try course { store in
             store.log("a-1", 11...12, at: 200)

@@ -18,8 +18,11 @@ import Testing
     /// A standby is sent to a timeline with a gap; a member joins a cluster whose version has risen
     /// during a rollout; a source's new timeline is not encrypted; a restore runs while a user's
     /// file is being written; a restored cluster is lost before it starts; an operator starts
-    /// while a user's file is being replaced.
-    @Test(arguments: ["7700131", "7700275", "7700303", "15500288", "15500225", "24000296"])
+    /// while a user's file is being replaced; a source stops encrypting while a standby follows
+    /// its rival.
+    @Test(arguments: [
+        "7700131", "7700275", "7700303", "15500288", "15500225", "24000296", "1798640372",
+    ])
     func `rare combinations break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }

@@ -56,6 +56,12 @@ package struct StandbyCourse: Hashable, Sendable {
                 timeline = own
             }
         }
+        if contents.hasUntrustedRival(of: timeline) {
+            let text =
+                "another cluster with that name may have other writes, but its newer backups are "
+                + "not encrypted, and so are not trusted"
+            add(notice: text)
+        }
         inheritance = Inheritance(of: timeline, among: all)
         if let point, timeline.id == point.timeline {
             continueData(at: point, with: timeline, in: contents)
@@ -159,6 +165,15 @@ package struct StandbyCourse: Hashable, Sendable {
 }
 
 extension BackupSeries.Contents {
+    /// Whether another cluster has saved data since the timeline began, which no timeline counts.
+    fileprivate func hasUntrustedRival(of timeline: Timeline) -> Bool {
+        let isRival = { (id: TimelineID?, time: Timestamp) in
+            id?.uid != timeline.id.uid && time > timeline.began
+        }
+        return kept.contains { unsealed.contains($0.name) && isRival($0.timeline, $0.time) }
+            || unsealedDeltas.contains { isRival(TimelineID($0.lineage), $0.time) }
+    }
+
     /// Why later data of the timeline's cluster cannot be used; nil if the store has none.
     fileprivate func unusableData(after revision: Int64, in timeline: Timeline) -> String? {
         let newest = timeline.backups.last
