@@ -1,3 +1,4 @@
+import Backup
 import ClusterAPI
 import SimulationKit
 
@@ -65,10 +66,17 @@ extension Site {
                 ? [Untruth(text: "the standby was Ready with a rival's data", bound: 60)] : []
         }
         let saved = line[...own].lazy.compactMap { store.lastSaved(of: $0, asOf: synced) }.first
-        guard let saved, standby.revision ?? 0 < saved else { return [] }
-        return [
-            Untruth(text: "the standby claimed to have all, but lacked revision \(saved)", bound: 0)
-        ]
+        let revision = standby.revision ?? 0
+        guard let saved, revision < saved else { return [] }
+        // The segment that replaces a lost one begins within the standby's data. Only a survey
+        // lists it, and there is one every 30 seconds.
+        let needsSurvey =
+            store.lostSegmentAt != nil
+            && store.segments(of: line[own].lineage, asOf: synced).contains {
+                $0.first <= revision && $0.last == saved
+            }
+        let text = "the standby claimed to have all, but lacked revision \(saved)"
+        return [Untruth(text: text, bound: needsSurvey ? 40 : 0)]
     }
 
     private var backupUntruths: [Untruth] {
