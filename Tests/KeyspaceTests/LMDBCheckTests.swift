@@ -150,6 +150,43 @@ import Testing
         }
     }
 
+    /// The table `lease` has rows, and `alarm` has none. The offsets are those of the flags, the
+    /// depth, and the highest byte of each page count.
+    @Test(arguments: ["lease", "alarm"], [4, 6, 15, 23, 31])
+    func `a table with a damaged descriptor is refused`(name: String, offset: Int) throws {
+        let directory = try TemporaryDirectory("keyspace-check")
+        defer { directory.remove() }
+        var bytes = try Self.example(directory.path).bytes
+        for key in bytes.ranges(of: Array(name.utf8)) { bytes[key.upperBound + offset] = 0x70 }
+        #expect(try refusal(bytes).contains("invalid descriptor"))
+    }
+
+    /// The offsets are those of the highest byte of each page count in a meta page.
+    @Test(arguments: [55, 63, 71, 103, 111, 119])
+    func `a meta page with an impossible page count is refused`(offset: Int) throws {
+        let directory = try TemporaryDirectory("keyspace-check")
+        defer { directory.remove() }
+        var bytes = try Self.example(directory.path).bytes
+        for page in 0...1 { bytes[page * 4096 + offset] = 0xF0 }
+        #expect(try refusal(bytes).contains("invalid descriptor"))
+    }
+
+    @Test func `a table whose rows were all deleted passes the check`() throws {
+        let directory = try TemporaryDirectory("keyspace-check")
+        defer { directory.remove() }
+        let backend = try LMDBBackend(directory: directory.path, mapSize: 64 << 20)
+        let large = [UInt8](repeating: 1, count: 9000)
+        for (number, value) in [(1, large), (2, nil)] as [(UInt64, [UInt8]?)] {
+            var batch = WriteBatch(number: number)
+            batch.writes = (0..<1000).map {
+                .init(bucket: .lease, key: Array("\($0)".utf8), value: value)
+            }
+            try backend.commit(batch)
+        }
+        backend.close()
+        #expect(try open(try readFile(directory.path + "/data.mdb")).get() == 0)
+    }
+
     private func refusal(_ bytes: [UInt8]) throws -> String {
         guard case .failure(let error) = try open(bytes) else { return "none" }
         #expect(error.kind == .corrupted)

@@ -41,6 +41,8 @@ struct LMDBCheck: ~Copyable {
     private struct Table {
         let flags: Int
         let depth: Int
+        /// How many branch, leaf and overflow pages it claims to have.
+        let pageCounts: [UInt64]
         let root: UInt64
 
         /// The root of an empty table.
@@ -144,6 +146,7 @@ struct LMDBCheck: ~Copyable {
         Table(
             flags: Int(number(UInt16.self, at: offset + 4)),
             depth: Int(number(UInt16.self, at: offset + 6)),
+            pageCounts: [8, 16, 24].map { number(UInt64.self, at: offset + $0) },
             root: number(UInt64.self, at: offset + 40)
         )
     }
@@ -152,12 +155,8 @@ struct LMDBCheck: ~Copyable {
 
     /// Looks at all pages of a table; returns the tables that it names.
     private mutating func walk(_ table: Table, _ content: Content) throws(BackendError) -> [Table] {
+        try checkDescriptor(of: table, content)
         guard table.root != Table.none else { return [] }
-        // Free pages are listed under numbers, and the flags of the whole store are kept there too.
-        let flags = content == .freePages ? table.flags & 0x76 : table.flags
-        guard flags == 0, (1...32).contains(table.depth) else {
-            throw damage("invalid descriptor for the table with root page \(table.root)")
-        }
         var named: [Table] = []
         var open = [(page: table.root, depth: 1)]
         while let (number, depth) = open.popLast() {
@@ -202,6 +201,18 @@ struct LMDBCheck: ~Copyable {
             }
         }
         return named
+    }
+
+    private func checkDescriptor(of table: Table, _ content: Content) throws(BackendError) {
+        let isEmpty = table.root == Table.none
+        // Free pages are listed under numbers, and the flags of the whole store are kept there too.
+        let flags = content == .freePages ? table.flags & 0x76 : table.flags
+        guard flags == 0, isEmpty ? table.depth == 0 : (1...32).contains(table.depth),
+            table.pageCounts.allSatisfy({ $0 <= pageCount })
+        else {
+            let name = isEmpty ? "an empty table" : "the table with root page \(table.root)"
+            throw damage("invalid descriptor for \(name)")
+        }
     }
 
     private func check(
