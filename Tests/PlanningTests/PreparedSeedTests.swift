@@ -139,6 +139,17 @@ import Testing
         #expect(plan(later(10, seen)).steps == [build])
     }
 
+    @Test func `a restore that falls back to one seed has not failed`() {
+        var seen = reserved()
+        seen.seedBuild = SeedBuild(seed: "orders-3", restore: Self.prepared, at: seen.now.monotonic)
+        seen.seedBuild?.failure = "no space left on device"
+        seen.seedBuild?.failures = 1
+        seen.otherSeedsAbsence = Absence("cannot build 3 members at once", isTransient: false)
+        #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
+        #expect(report(seen).restore?.phase == .preparing)
+        #expect(report(seen).condition(.stalled)?.status != .true)
+    }
+
     @Test func `no other member gets the seed's name, and a withdrawn restore gives it up`() {
         var seen = reserved()
         var record = seen.known

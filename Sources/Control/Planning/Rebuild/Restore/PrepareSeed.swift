@@ -43,7 +43,7 @@ extension ClusterView {
             return []
         }
         let build = seen.seedBuild(from: prepared)
-        if let build, let failure = build.failure, seen.runningStep?.preparesSeed != true {
+        if let build, let failure = seen.seedBuildFailure(from: prepared) {
             findings.note(.unmet, .restoreFailed, "cannot start restore \(prepared.id): \(failure)")
             let backoff = Duration.seconds(min(300, 10 << min(build.failures - 1, 5)))
             if elapsed(since: build.at) < backoff { return [] }

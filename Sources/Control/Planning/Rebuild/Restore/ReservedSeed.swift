@@ -123,4 +123,11 @@ extension Observation {
         else { return nil }
         return seedBuild
     }
+
+    /// Why the seeds could not be built. Nil during another attempt, and while the operator can
+    /// still fall back to one seed.
+    func seedBuildFailure(from restore: PreparedRestore) -> String? {
+        guard runningStep?.preparesSeed != true, otherSeedsAbsence == nil else { return nil }
+        return seedBuild(from: restore)?.failure
+    }
 }

@@ -164,9 +164,7 @@ extension Observation {
             wanted.id != RestoreOrigin.earlierClusterID
         {
             let known = prepared?.answers(wanted) == true ? prepared : nil
-            let build = known.flatMap(seedBuild(from:))
-            let isBuilding = runningStep?.preparesSeed == true
-            let failure = known?.failure ?? (isBuilding ? nil : build?.failure)
+            let failure = known?.failure ?? known.flatMap(seedBuildFailure(from:))
             let isFetched = known != nil && RestoreOrigin(id: wanted.id) == .requested
             let step =
                 isFetched ? ClusterView.seedProgress : RestoreOrigin(id: wanted.id).preparation
