@@ -41,6 +41,8 @@ class Events:
         self.goals: dict[str, Callable[[Json], object]] = {}
         self.restarts: dict[Site, float] = {}
         self.stalled_until = 0.0
+        # The number of the last event that killed jobs.
+        self.last_job_kill = 0
 
     def note(self, text: str) -> None:
         line = f"{clock(time.time())} {text}"
@@ -100,6 +102,8 @@ class Events:
     def kill_backup_jobs(self, _: Event) -> str:
         jobs = {pid: it for pid, it in self.primary.processes().items() if it.startswith("job")}
         kill(list(jobs))
+        if jobs:
+            self.last_job_kill = self.count
         return ", ".join(jobs.values()) or "no job runs"
 
     def stall(self, victims: dict[str, int], length: float) -> str:
@@ -200,9 +204,13 @@ class Events:
         return True
 
     def expect_restore(self, name: str, fork: Fork) -> None:
+        """If one of its jobs is killed, a restore may be Failed until the next attempt."""
+        requested = self.count
+
         def is_done(status: Json) -> bool:
             restore = status.get("restore", {})
-            if restore.get("id") == name and restore["phase"] == "Failed":
+            may_fail = self.last_job_kill > requested
+            if restore.get("id") == name and restore["phase"] == "Failed" and not may_fail:
                 raise Failed(f"{fork.cause} failed: {restore['message']}")
             if restore.get("id") != name or restore["phase"] != "Done":
                 return False
