@@ -144,7 +144,7 @@ struct DeltaSession: Sendable {
                     }
                     if !deltas.isEmpty { bell.ring() }
                     if let authRevision, authRevision > 0 {
-                        try writer.note(authRevision: authRevision)
+                        try writer.note(authRevision: authRevision, in: cluster)
                     }
                     try writer.tell()
                 }

@@ -36,6 +36,8 @@ final class DeltaWriter: Sendable {
         var seen: LogObservation
         /// The hash of the last segment.
         var previous: String
+        /// The log started from the timeline's origin, and has not seen a full backup yet.
+        var awaitsFirstBackup: Bool
         /// Reads whose revisions are not yet known to be in the store.
         var reads: [ClusterRead] = []
         /// The last clock sample whose revision had already been persisted.
@@ -90,7 +92,7 @@ final class DeltaWriter: Sendable {
         starts = start.revisions
         var seen = start.seen
         seen.uploads = nil
-        state = Mutex(State(seen: seen, previous: start.previous))
+        state = Mutex(State(seen: seen, previous: start.previous, awaitsFirstBackup: fulls.isEmpty))
         let isPair = spec.secondary.store.isThere
         pair = isPair ? PairUploader(of: record.cluster, spec, directory, fence) : nil
         self.cluster = record.cluster
@@ -327,12 +329,15 @@ final class DeltaWriter: Sendable {
 
     /// Records the auth revision. No watch reports changes to users and roles, so an increase
     /// requires a new full backup (safety rule 25).
-    func note(authRevision revision: UInt64) throws(OperatorError) {
-        let isNews = state.withLock { state in
-            // One member may be behind another.
-            let known = state.seen.authRevision ?? revision
-            state.seen.authRevision = max(known, revision)
-            return revision > known
+    func note(authRevision revision: UInt64, in cluster: ClusterDirectory) throws(OperatorError) {
+        var first: Backup?
+        if state.withLock({ $0.awaitsFirstBackup }) {
+            let backups = cluster.backups.memory().forStores(of: spec).backups
+            first = backups.last { $0.lineage == lineage }
+        }
+        let isNews = state.withLock { [first] state in
+            if first != nil { state.awaitsFirstBackup = false }
+            return state.seen.note(authRevision: revision, backedUp: first?.authRevision)
         }
         if isNews { try ask(forFull: "users or roles have changed") }
     }
