@@ -32,10 +32,11 @@ extension EndToEndTests {
                     return try source.status()["incarnation"] as? Int == 2 && phase == "Done"
                 }
                 try await source.putAndAwaitLog("b")
-                let before = try source.field("backup", "last") as? String
                 _ = try await source.etcdctl("user", "add", "shop:secret")
                 try await eventually("the new user is backed up", within: .seconds(60)) {
-                    try source.field("backup", "last") as? String != before
+                    // The next backup may be the new timeline's first, which lacks the user.
+                    try await source.operatorCommand("backup", "list", "quickstart", "-o=json")
+                        .output.contains(/"authRevision"\s*:\s*2\b/)
                 }
                 try await source.putAndAwaitLog("c")
                 try await standby.awaitData(of: source)
