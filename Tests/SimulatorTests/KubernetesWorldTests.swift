@@ -34,6 +34,15 @@ import Testing
         _ = try await expectNoViolation(["--first", "\(first)", "--seeds", count])
     }
 
+    /// In this seed, a second member is killed while the first one's new Pod waits for a node.
+    @Test func `a rollback just after the quorum is lost breaks no rule`() async throws {
+        var arguments = ["--first", "1798681562", "--seeds", "1", "--duration", "53920"]
+        for fault in ["clockJump", "restore", "writeConflict", "drain"] {
+            arguments += ["--without", fault]
+        }
+        _ = try await expectNoViolation(arguments)
+    }
+
     /// The other checkers are ignored, since they might notice the bug first.
     @Test(
         arguments: [

@@ -78,6 +78,7 @@ extension KubernetesWorld: MemberWorld {
         processes.removeAll { $0 === process }
         process.replica?.close()
         note(.end, "\(process.name) exits: \(status) \(lastWords)")
+        checker.memberExited(process.name)
         let exit = EndedProcess(
             status: status,
             at: monotonic(stage.now),

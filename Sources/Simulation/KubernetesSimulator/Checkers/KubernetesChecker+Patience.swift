@@ -41,4 +41,9 @@ extension KubernetesChecker {
         if now - servedAt[name, default: 0] > 2_000_000 { servingSince[name] = now }
         servedAt[name] = now
     }
+
+    /// An exit is a break in service however short it is, because the operator can see it at once.
+    func memberExited(_ name: String) {
+        servingSince[name] = world.stage.now
+    }
 }
