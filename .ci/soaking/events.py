@@ -144,7 +144,8 @@ class Events:
             site.last_replacement = time.time()
             listed = [each["name"] for each in status["members"] if each["name"] in victims]
             is_held = any(HOURLY_LIMIT in each["message"] for each in status["conditions"])
-            if listed and may_be_held and is_held and len(healthy_voters(status)) == 2:
+            is_safe = site.is_current(status) and len(healthy_voters(status)) == 2
+            if listed and may_be_held and is_held and is_safe:
                 self.note("replace: " + site.run("replace", *listed).strip())
                 return True
             return not listed

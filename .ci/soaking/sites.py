@@ -52,6 +52,15 @@ class Site(Operator):
         self.name, self.number = self.directory.name, number
         self.logins: dict[str, ssl.SSLContext] = {}
         self.last_replacement = 0.0
+        self.started = 0.0
+
+    def start(self) -> int:
+        self.started = time.time()
+        return super().start()
+
+    def is_current(self, status: Json) -> bool:
+        """The operator that wrote this status still runs."""
+        return self.process is not None and seconds(status["updated"]) > self.started
 
     def create(self, standby: Json | None = None) -> None:
         first, second = ({"file": {"path": str(self.directory.parent / each)}} for each in STORES)
