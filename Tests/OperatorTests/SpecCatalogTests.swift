@@ -230,6 +230,17 @@ import Testing
         #expect(file.clusters.first?.spec.backup.store.folder == absolutePath("backups"))
     }
 
+    @Test func `users are loading only until the files have settled once`() {
+        let name = ClusterName(namespace: "default", name: "a")
+        var desk = Desk()
+        desk.look(["/s/a.yaml": Self.text(["a"])])
+        #expect(desk.catalog.users(of: name).isLoading)
+        desk.show(["/s/a.yaml": Self.text(["a"]), "/s/broken.yaml": Array("{".utf8)])
+        #expect(!desk.catalog.users(of: name).isLoading)
+        desk.look(["/s/a.yaml": Self.text(["a"], replicas: 5)])
+        #expect(desk.catalog.isSettling && !desk.catalog.users(of: name).isLoading)
+    }
+
     @Test func `two files that give one EtcdUser different usernames delete neither user`() {
         func user(_ username: String) -> [UInt8] {
             let text = """

@@ -19,10 +19,11 @@ import Testing
     /// during a rollout; a source's new timeline is not encrypted; a restore runs while a user's
     /// file is being written; a restored cluster is lost before it starts; an operator starts
     /// while a user's file is being replaced; a source stops encrypting while a standby follows
-    /// its rival; a source replaces a lost segment that the standby already has.
+    /// its rival; a source replaces a lost segment that the standby already has; an operator
+    /// restores before it has read the users' files.
     @Test(arguments: [
         "7700131", "7700275", "7700303", "15500288", "15500225", "24000296", "1798640372",
-        "1798659848",
+        "1798659848", "1798682474",
     ])
     func `rare combinations break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])

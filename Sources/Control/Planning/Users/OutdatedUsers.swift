@@ -33,8 +33,10 @@ extension Observation {
             let isForgotten = record.phase == .bootstrapped && record.users?[name] == nil
             return (users.isSurelyUndeclared(name) || isForgotten) && record.mayDelete(user: name)
         }
-        // A user with an invalid declaration could not be created again.
-        let changed = users.valid.map(\.name).filter { name in
+        // A user with an invalid declaration could not be created again. Until the declarations are
+        // loaded, the record says who has one.
+        let declared = users.valid.map(\.name) + (users.isLoading ? undeclaredUsers : [])
+        let changed = declared.filter { name in
             guard let since = users.unchangedSince[name] else {
                 return snapshot.declared.contains(name) || record.users?[name]?.isManaged == true
             }

@@ -69,7 +69,7 @@ extension Observation {
     }
 
     /// Those that only the record has. Sorted.
-    private var undeclaredUsers: [String] {
+    var undeclaredUsers: [String] {
         guard case .read(let record) = record else { return [] }
         return Set((record.users ?? [:]).keys).subtracting(users.all.map(\.name)).sorted()
     }

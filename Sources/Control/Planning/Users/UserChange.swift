@@ -6,6 +6,8 @@ package struct DeclaredUsers: Hashable, Sendable {
     package var all: [UserResource] = []
     /// False while some declarations may be unknown.
     package var isComplete = false
+    /// True until a new operator has read the declarations once. It reconciles before that.
+    package var isLoading = false
     /// The usernames whose declarations were seen to go, and are not among the unknown ones.
     package var withdrawn: Set<String> = []
     /// By resource name: why its latest text is not accepted. `all` has the last one that was.

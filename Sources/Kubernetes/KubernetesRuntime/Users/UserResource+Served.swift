@@ -24,6 +24,7 @@ extension DeclaredUsers {
         let isComplete = informer.hasSynced
         let own = informer.objects(in: cluster.description).filter { !$0.isTerminating }
         self.init(own.map { UserResource(served: $0) }, isComplete: isComplete)
+        isLoading = !isComplete
     }
 }
 

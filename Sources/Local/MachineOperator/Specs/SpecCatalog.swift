@@ -66,6 +66,8 @@ package struct SpecCatalog: Sendable {
     package private(set) var rejections: [SpecRejection] = []
     /// True while some text has not settled, so that it should be looked at again soon.
     package private(set) var isSettling = false
+    /// True until a look has found all texts settled.
+    private var isLoading = true
 
     package init() {}
 
@@ -150,6 +152,7 @@ package struct SpecCatalog: Sendable {
             own[name]?.rejection = "several files declare this user"
         }
         var users = DeclaredUsers(Array(own.values), isComplete: isComplete)
+        users.isLoading = isLoading
         if vanishedAt[cluster] == nil {
             users.withdrawn = Set(withdrawnUsers.filter { $0.cluster == cluster }.map(\.name))
         }
@@ -203,6 +206,7 @@ package struct SpecCatalog: Sendable {
                 settle(path, bytes, age, now)
             }
         }
+        isLoading = isLoading && isSettling
         decide(
             now,
             broken + unreadable.sorted { $0.key < $1.key }.map { "\($0.key): error: \($0.value)" }
