@@ -4,7 +4,8 @@ package import ClusterAPI
 package struct SnapshotUsers: Hashable, Sendable, Codable {
     /// Those that have the operator's role.
     let declared: [String]
-    let authRevision: UInt64
+    /// In the restored timeline's count; 0 if the users are from before that timeline began.
+    package var authRevision: UInt64
 
     package init(declared: [String], authRevision: UInt64) {
         self.declared = declared
