@@ -20,10 +20,11 @@ import Testing
     /// file is being written; a restored cluster is lost before it starts; an operator starts
     /// while a user's file is being replaced; a source stops encrypting while a standby follows
     /// its rival; a source replaces a lost segment that the standby already has; an operator
-    /// restores before it has read the users' files; a rival is restored from its source's backup.
+    /// restores before it has read the users' files; a rival is restored from its source's backup;
+    /// a standby lacks the key of a segment that begins within its data.
     @Test(arguments: [
         "7700131", "7700275", "7700303", "15500288", "15500225", "24000296", "1798640372",
-        "1798659848", "1798682474", "1798686163",
+        "1798659848", "1798682474", "1798686163", "1798687849",
     ])
     func `rare combinations break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])

@@ -170,7 +170,8 @@ package struct StandbyJob: Sendable {
         }
         if let outage = contents.outage { course.add(notice: outage.caveat) }
         try onDisk { () throws(DiskError) in try cluster.disk.removeAll(surveyPath) }
-        if let point = order.staged, course.base == nil, course.origin == nil {
+        // A survey that omits a segment is not kept: the next fetch would find nothing missing.
+        if let point = order.staged, damaged == nil, course.base == nil, course.origin == nil {
             func logEnd(in listed: BackupSeries.Contents) -> Int64 {
                 listed.deltas.filter { $0.lineage == "\(point.timeline)" }.map(\.last).max() ?? 0
             }
