@@ -7,6 +7,7 @@ package final class Program: Sendable {
     package let pid: Int32
     private let process: Process
     private let transcript: Transcript
+    private let command: String
 
     /// Starts `path` with `arguments`; `environment` is added to the test's own.
     package init(
@@ -23,10 +24,13 @@ package final class Program: Sendable {
         if let directory { process.currentDirectoryURL = URL(fileURLWithPath: directory) }
         process.standardInput = FileHandle.nullDevice
         let transcript = Transcript()
-        process.standardOutput = transcript.collect(into: \.output)
-        process.standardError = transcript.collect(into: \.errors)
-        try process.run()
+        try Process.oneAtATime {
+            process.standardOutput = transcript.collect(into: \.output)
+            process.standardError = transcript.collect(into: \.errors)
+            try process.run()
+        }
         self.name = URL(fileURLWithPath: path).lastPathComponent
+        command = ([name] + arguments).joined(separator: " ")
         self.process = process
         self.transcript = transcript
         pid = process.processIdentifier
@@ -48,7 +52,13 @@ package final class Program: Sendable {
     /// Waits for its end and gives the exit status; a signal's death counts as 128 + its number.
     @discardableResult
     package func waitForExit(within limit: Duration = .seconds(30)) async throws -> Int32 {
-        try await eventually("\(name) ends", within: limit) { !self.process.isRunning }
+        do {
+            try await eventually("`\(command)` ends", within: limit) { !self.process.isRunning }
+        } catch let error as NotInTime {
+            let status = (try? String(contentsOfFile: "/proc/\(pid)/status", encoding: .utf8)) ?? ""
+            let state = status.split(separator: "\n").first { $0.hasPrefix("State:") }
+            throw NotInTime(description: "\(error) (\(state ?? "the process is gone"))")
+        }
         process.waitUntilExit()
         transcript.waitForEnd()
         return process.terminationReason == .uncaughtSignal
@@ -83,6 +93,17 @@ package final class Program: Sendable {
         package let status: Int32
         package let output: String
         package let errors: String
+    }
+}
+
+extension Process {
+    private static let starting = NSLock()
+
+    /// Every `run()` must be inside this. Foundation learns of an exit when a socket that the child
+    /// inherited closes. A child started at the same moment can inherit that socket too, and the
+    /// exit then goes unnoticed for as long as that child lives.
+    package static func oneAtATime(_ start: () throws -> Void) rethrows {
+        try starting.withLock(start)
     }
 }
 

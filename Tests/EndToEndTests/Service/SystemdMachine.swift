@@ -137,7 +137,7 @@ extension SystemdMachine {
         trial.executableURL = URL(fileURLWithPath: unshare)
         trial.arguments = apart + ["mount", "-t", "tmpfs", "tmpfs", "/run"]
         trial.standardError = FileHandle.nullDevice
-        guard (try? trial.run()) != nil else { return false }
+        guard (try? Process.oneAtATime(trial.run)) != nil else { return false }
         trial.waitUntilExit()
         return trial.terminationStatus == 0
     }()

@@ -1,0 +1,26 @@
+import Foundation
+import TestKit
+import Testing
+
+@Suite struct ProgramTests {
+    @Test func `an exit is noticed although another program started at the same time`() async throws
+    {
+        var servers: [Program] = []
+        defer { for server in servers { server.signal(SIGKILL) } }
+        var commands: [Program] = []
+        for _ in 0..<60 {
+            async let server = Program("/bin/sleep", ["600"])
+            async let command = Program("/bin/true")
+            servers.append(try await server)
+            commands.append(try await command)
+        }
+        for command in commands { #expect(try await command.waitForExit() == 0) }
+    }
+
+    @Test func `a timeout names the command and its state`() async throws {
+        let error = await #expect(throws: NotInTime.self) {
+            try await Program.run("/bin/sleep", ["600"], within: .milliseconds(50))
+        }
+        #expect(error?.description.contains("`sleep 600` ends (State:") == true)
+    }
+}
