@@ -59,9 +59,16 @@ extension Site {
         else { return [] }
         guard let own = line.firstIndex(where: { $0.lineage == standby.timeline }) else {
             let rival = world.history.timelines.values.first { $0.lineage == standby.timeline }
+            let began = rival?.beganAt ?? 0
+            // A new standby cannot know of a source that has saved nothing since the rival began.
+            let knowsSource =
+                createdAt < began
+                || line.contains {
+                    $0.beganAt > began && store.lastSaved(of: $0, asOf: synced) != nil
+                }
             let isWrong =
-                rival?.origin == .empty
-                || source.hasSavedChange(since: rival?.beganAt ?? 0, asOf: synced)
+                rival?.origin == .empty && knowsSource
+                || source.hasSavedChange(since: began, asOf: synced)
             return isReady && isWrong
                 ? [Untruth(text: "the standby was Ready with a rival's data", bound: 60)] : []
         }
