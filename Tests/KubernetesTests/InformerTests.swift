@@ -1,6 +1,9 @@
+import ClusterAPI
 import KubernetesAPI
 import KubernetesHTTP
+import KubernetesRuntime
 import Logging
+import Planning
 import Synchronization
 import TestKit
 import Testing
@@ -59,6 +62,22 @@ import Testing
             #expect(informer.objects(in: "x").map { $0.name } == ["a"])
             #expect(informer.objects(in: "y").map { $0.name } == ["b"])
             #expect(informer.objects.allSatisfy { $0["padding"].isNull })
+        }
+    }
+
+    @Test func `the declared users are loading until the first list arrives`() async throws {
+        try await ScriptedAPIServer.run([page([], "1")]) { _, configuration in
+            let informer = Informer(
+                client: KubernetesClient(configuration),
+                resource: .pods,
+                logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            )
+            let cluster = ClusterName(namespace: "n", name: "db")
+            #expect(DeclaredUsers(of: cluster, in: informer).isLoading)
+            let task = Task { await informer.run { _, _ in } }
+            defer { task.cancel() }
+            try await eventually("the first list") { informer.hasSynced }
+            #expect(!DeclaredUsers(of: cluster, in: informer).isLoading)
         }
     }
 

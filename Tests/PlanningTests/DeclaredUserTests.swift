@@ -15,6 +15,11 @@ import Testing
         Grant(key: Array(key.utf8), rangeEnd: Array(end.utf8), access: access)
     }
 
+    private func record(of cluster: EtcdCluster) -> ClusterRecord {
+        let slot = ClusterRecord.Slot(member: "db-0", domain: "db-peers.shop.svc")
+        return ClusterRecord(cluster: cluster, uid: "u", token: "t", slots: [slot], source: "")
+    }
+
     @Test func `a new user gets its role last`() {
         let shop = user("shop", Permission(.prefix("/a/"), .read), Permission(.key("k"), .write))
         let expected: [UserChange] = [
@@ -76,14 +81,7 @@ import Testing
         var cluster = EtcdCluster(metadata: Metadata(name: "db"))
         cluster.spec.replicas = 1
         cluster.spec.backup.store.folder = "/backups"
-        let slot = ClusterRecord.Slot(member: "db-0", domain: "db-peers.shop.svc")
-        var record = ClusterRecord(
-            cluster: cluster,
-            uid: "u",
-            token: "t",
-            slots: [slot],
-            source: ""
-        )
+        var record = record(of: cluster)
         var shop = user("shop", Permission(.prefix("/a/"), .readWrite))
         func observe(_ users: UserResource...) -> Observation {
             var seen = DryRun(of: record, ledBy: "db-0", at: Timestamp(seconds: 0)).seen
@@ -106,15 +104,7 @@ import Testing
     }
 
     @Test func `a restore leaves out the record's users until their declarations are loaded`() {
-        let cluster = EtcdCluster(metadata: Metadata(name: "db"))
-        let slot = ClusterRecord.Slot(member: "db-0", domain: "db-peers.shop.svc")
-        var record = ClusterRecord(
-            cluster: cluster,
-            uid: "u",
-            token: "t",
-            slots: [slot],
-            source: ""
-        )
+        var record = record(of: EtcdCluster(metadata: Metadata(name: "db")))
         record.users = ["shop": UserRecord(), "admin": UserRecord()]
         var seen = DryRun(of: record, ledBy: "db-0", at: Timestamp(seconds: 0)).seen
         var restore = PreparedRestore(ClusterSpec.Restore(), tried: Timestamp(seconds: 0))

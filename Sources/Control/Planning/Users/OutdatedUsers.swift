@@ -35,7 +35,7 @@ extension Observation {
             return (users.isSurelyUndeclared(name) || isForgotten) && record.mayDelete(user: name)
         }
         // A user with an invalid declaration could not be created again. Until the declarations are
-        // loaded, the record says who has one.
+        // loaded, every user in the record is assumed to have a valid one.
         let declared = users.valid.map(\.name) + (users.isLoading ? undeclaredUsers : [])
         let changed = declared.filter { name in
             guard let since = users.unchangedSince[name] else {

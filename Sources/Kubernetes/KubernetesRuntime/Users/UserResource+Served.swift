@@ -1,10 +1,10 @@
-import ClusterAPI
+package import ClusterAPI
 import Controller
 import KubernetesAPI
-import KubernetesHTTP
+package import KubernetesHTTP
 import KubernetesModel
 import Logging
-import Planning
+package import Planning
 import SystemClock
 
 extension APIResource {
@@ -19,7 +19,7 @@ extension Object {
 }
 
 extension DeclaredUsers {
-    init(of cluster: ClusterName, in informer: Informer) {
+    package init(of cluster: ClusterName, in informer: Informer) {
         // Read first: the objects of an informer that has just synced would be missed.
         let isComplete = informer.hasSynced
         let own = informer.objects(in: cluster.description).filter { !$0.isTerminating }
