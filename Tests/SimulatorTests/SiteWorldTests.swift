@@ -24,7 +24,7 @@ import Testing
     /// a standby lacks the key of a segment that begins within its data.
     @Test(arguments: [
         "7700131", "7700275", "7700303", "15500288", "15500225", "24000296", "1798640372",
-        "1798659848", "1798682474", "1798686163", "1798687849", "1798694810",
+        "1798659848", "1798682474", "1798686163", "1798687849", "1798694810", "1798694965",
     ])
     func `rare combinations break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])

@@ -133,6 +133,9 @@ struct DeltaSession: Sendable {
                 if size >= spec.flushSize.bytes
                     || host.clocks.monotonicNow() - last >= spec.flushInterval
                 {
+                    // If the key has been removed, these changes may follow an unencrypted full
+                    // backup, and a restore must not need the key for them.
+                    guard try hasCurrentSettings() else { return .changed }
                     last = host.clocks.monotonicNow()
                     var deltas: [Delta] = []
                     while let delta = await collector.cut() { deltas.append(delta) }
@@ -179,6 +182,10 @@ struct DeltaSession: Sendable {
             remedy: "take a backup and pass its name to `etcd-operator restore "
                 + "\(cluster.name.argument) --to` to start a new delta log"
         )
+    }
+
+    private func hasCurrentSettings() throws(OperatorError) -> Bool {
+        try cluster.record()?.accepted.spec.backup == record.accepted.spec.backup
     }
 
     /// Whether the cluster, its desired state and its backup and pause settings are unchanged.
