@@ -26,6 +26,8 @@ from .sites import Site, cluster_id, saved_point, seconds
 # time that the upload takes.
 UNSAVED = FLUSH_INTERVAL + 2
 HOURLY_LIMIT = "one replacement per cluster per hour"
+# The exit code for an unsafe action.
+REFUSED = 4
 
 
 class Events:
@@ -146,12 +148,22 @@ class Events:
             is_held = any(HOURLY_LIMIT in each["message"] for each in status["conditions"])
             is_safe = site.is_current(status) and len(healthy_voters(status)) == 2
             if listed and may_be_held and is_held and is_safe:
-                self.note("replace: " + site.run("replace", *listed).strip())
-                return True
+                return self.try_replace(site, listed)
             return not listed
 
         self.goals["the wiped member is removed"] = is_removed
         return self.wipe(victims)
+
+    def try_replace(self, site: Site, members: list[str]) -> bool:
+        """False if the operator refuses, as it must after a fault that the status lacks so far."""
+        try:
+            self.note("replace: " + site.run("replace", *members).strip())
+        except Failed as error:
+            if f"exited with {REFUSED}:" not in str(error):
+                raise
+            self.note(f"replace was refused: {str(error).splitlines()[-1]}")
+            return False
+        return True
 
     def wipe_majority(self, event: Event) -> str:
         fork = self.promise("the recovery")

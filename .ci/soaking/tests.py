@@ -4,8 +4,12 @@ import itertools
 import unittest
 from collections.abc import Callable
 from dataclasses import replace
+from unittest.mock import Mock
+
+from benchmarking import Failed
 
 from . import checks, growth, plan
+from .events import Events
 from .history import Fork, History, Level, Read, Status, Trespass, Write
 from .sites import ALARMING
 
@@ -150,6 +154,17 @@ class Logs(unittest.TestCase):
         self.assertRegex("10:16:52  db  Killed  db-1 was killed by signal 11", ALARMING)
         self.assertRegex("10:16:52  db  DataDiffers  db-1 has another hash", ALARMING)
         self.assertRegex("Raft/Log.swift:1: Fatal error: the log has a gap", ALARMING)
+
+
+class Replace(unittest.TestCase):
+    def attempt(self, outcome: str | Failed) -> bool:
+        return Events.try_replace(Mock(), Mock(run=Mock(side_effect=[outcome])), ["db-1"])
+
+    def test_only_a_refusal_is_tried_again(self) -> None:
+        self.assertTrue(self.attempt("db-1 removed"))
+        self.assertFalse(self.attempt(Failed("etcd-operator exited with 4:\nerror: no quorum")))
+        with self.assertRaises(Failed):
+            self.attempt(Failed("etcd-operator exited with 1:\nerror: timed out"))
 
 
 class Plan(unittest.TestCase):
