@@ -104,9 +104,13 @@ extension ScenarioTests {
             }
             try await cluster.waitUntilReady()
         }
-        try #require(try await tenant.mayRead("/after/"))
         try #require(try await !tenant.mayRead("/before/"))
         try #require(try await !old.mayRead("/old/"))
+        // The restore left the changed user out, and the cluster is Ready without it.
+        try await pollKubernetes("the changed user is created again") {
+            try await tenant.mayRead("/after/")
+        }
+        try #require(try await !tenant.mayRead("/before/"))
     }
 }
 
