@@ -42,14 +42,13 @@ struct UserReconciler: Sendable {
     private let writer: CredentialsWriter
     private let clocks: Clocks
     private let memory: RebuildMemory
-    private let startedAt: Duration
     private var baseline: (value: Baseline, at: Duration)?
     private var checked: [String: Checked] = [:]
     /// The same for the permissions alone, which are applied first.
     private var checkedAccess: [String: [Permission]] = [:]
     /// The passwords that were set while no login could confirm them.
     private var assumed: [String: String] = [:]
-    /// The users that were declared in the last pass, and those that have vanished since.
+    /// Since when each user has been undeclared; nil for those that the last pass saw declared.
     private var vanishedAt: [String: Duration?] = [:]
     private var hasSwept = false
 
@@ -70,7 +69,6 @@ struct UserReconciler: Sendable {
         self.ports = ports
         clocks = executor.clocks
         memory = executor.memory
-        startedAt = clocks.monotonicNow()
         writer = CredentialsWriter(store: ports.store, certificates: executor.certificates)
     }
 
@@ -227,10 +225,10 @@ struct UserReconciler: Sendable {
                 if found.roles?.contains(role) == true { spared.append(name) }
                 continue
             }
-            // Its file may have vanished just before this operator started.
-            guard clocks.monotonicNow() - startedAt >= Self.deletionDelay else {
-                isUnfinished = true
-                return
+            // No pass has seen it declared, but its file may have vanished only just now.
+            guard due.contains(name) else {
+                vanishedAt[name] = clocks.monotonicNow()
+                continue
             }
             let account = Account(name: name, password: "")
             try await perform(found.changes(toRemove: name), .delete, account, at: url)
