@@ -22,11 +22,12 @@ import Testing
     /// its rival; a source replaces a lost segment that the standby already has; an operator
     /// restores before it has read the users' files; a rival is restored from its source's backup;
     /// a standby lacks the key of a segment that begins within its data; a user's file is being
-    /// replaced when a cluster first serves under a new operator.
+    /// replaced when a cluster first serves under a new operator; power fails before a new
+    /// cluster has a WAL.
     @Test(arguments: [
         "7700131", "7700275", "7700303", "15500288", "15500225", "24000296", "1798640372",
         "1798659848", "1798682474", "1798686163", "1798687849", "1798694810", "1798694965",
-        "1798704490",
+        "1798704490", "1798707153",
     ])
     func `rare combinations break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])

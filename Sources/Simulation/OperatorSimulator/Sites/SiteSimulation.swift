@@ -117,6 +117,11 @@ package final class SiteSimulation {
         run(for: Self.timeToConverge) {
             world.rival == nil && world.living.allSatisfy { $0.unsettled == nil }
         }
+        // A bootstrap that was cut off before its first WAL is rightly left to the user.
+        let blocker = world.primary.machine.status?.plan?.blockedBy
+        if blocker == Reason.bootstrapRefused.rawValue, writes == 0, world.primary.timeline == nil {
+            return
+        }
         for site in world.living where !hasEnded {
             guard let why = site.unsettled else { continue }
             let status = site.machine.status
