@@ -9,7 +9,9 @@ final class WorkerProcess {
     private let errors = Pipe()
     private var unread: [UInt8] = []
     private var complaint: [UInt8] = []
-    private var lastHeard = ContinuousClock.now
+    /// Starts again whenever the process prints.
+    private var watchdog: Watchdog
+    private var timeout: Violation?
     /// The seed that it is running.
     private(set) var seed: UInt64
     private(set) var hasEnded = false
@@ -17,9 +19,6 @@ final class WorkerProcess {
     private(set) var left: UInt64
     private var isBetween = true
     private(set) var story: [String] = []
-
-    /// A seed that takes longer than this, in true time, does not end.
-    static let patience = Duration.seconds(120)
 
     init(first: UInt64, count: UInt64, _ overrides: Overrides, tellsStory: Bool = false) throws {
         seed = first
@@ -32,6 +31,7 @@ final class WorkerProcess {
         process.standardOutput = output
         process.standardError = errors
         try process.run()
+        watchdog = Watchdog(pid: process.processIdentifier)
     }
 
     /// Arguments are written for a shell, which is not asked here.
@@ -48,7 +48,7 @@ final class WorkerProcess {
         complaint += Self.available(errorDescriptor) ?? []
         if complaint.count > 1 << 16 { complaint.removeFirst(complaint.count - (1 << 16)) }
         guard let bytes = Self.available(outputDescriptor) else { return finish() }
-        if !bytes.isEmpty { lastHeard = .now }
+        if !bytes.isEmpty { watchdog = Watchdog(pid: process.processIdentifier) }
         unread += bytes
         var reports: [Report] = []
         while let end = unread.firstIndex(of: UInt8(ascii: "\n")) {
@@ -56,7 +56,8 @@ final class WorkerProcess {
             unread.removeSubrange(...end)
             if let report = take(line) { reports.append(report) }
         }
-        if ContinuousClock.now - lastHeard > Self.patience {
+        if let message = watchdog.timeout {
+            timeout = Violation("a seed ends", message)
             _ = kill(process.processIdentifier, SIGKILL)
         }
         return reports
@@ -83,11 +84,7 @@ final class WorkerProcess {
         try? output.fileHandleForReading.close()
         try? errors.fileHandleForReading.close()
         if process.terminationReason == .exit, process.terminationStatus == 0 { return [] }
-        let isLate = ContinuousClock.now - lastHeard > Self.patience
-        let violation =
-            isLate
-            ? Violation("a seed ends", "timed out after \(Self.patience.components.seconds)s")
-            : Violation("no invariant breaks", reason)
+        let violation = timeout ?? Violation("no invariant breaks", reason)
         defer { left -= min(left, 1) }
         return [
             Report(
