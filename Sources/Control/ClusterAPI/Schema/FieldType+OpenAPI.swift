@@ -93,10 +93,21 @@ extension FieldType {
     }
 
     private static func integer(_ range: ClosedRange<Int64>) -> FieldTree {
-        .map([
-            "type": "integer", "format": "int64", "minimum": FieldTree(.integer(range.lowerBound)),
-            "maximum": FieldTree(.integer(range.upperBound)),
-        ])
+        bounded(.map(["type": "integer", "format": "int64"]), to: range)
+    }
+
+    /// An API server stores a bound as a float, so one beyond 2^53 is left to the operator. It
+    /// would be rounded, and `Int64.max` overflows there, after which every value is refused.
+    private static func bounded(_ form: FieldTree, to range: ClosedRange<Int64>) -> FieldTree {
+        let limit: UInt64 = 1 << 53
+        var tree = form
+        if range.lowerBound.magnitude < limit {
+            tree = tree.adding(["minimum": FieldTree(.integer(range.lowerBound))])
+        }
+        if range.upperBound.magnitude < limit {
+            tree = tree.adding(["maximum": FieldTree(.integer(range.upperBound))])
+        }
+        return tree
     }
 
     private static func set(of rule: TextRule, atMost count: Int) -> FieldTree {
@@ -119,14 +130,11 @@ extension FieldType {
     /// A number, for which the bounds are, or a text, for which the pattern is. The form is the one
     /// of the few with alternatives that a structural schema may have.
     private static func integerOrText(_ range: ClosedRange<Int64>, pattern: String) -> FieldTree {
-        .map([
+        let form: FieldTree = .map([
             "anyOf": [.map(["type": "integer"]), .map(["type": "string"])],
             "x-kubernetes-int-or-string": true,
-            "minimum": FieldTree(.integer(range.lowerBound)),
-            "maximum": FieldTree(.integer(range.upperBound)),
-            "pattern": .text(pattern),
-            "maxLength": 32,
         ])
+        return bounded(form, to: range).adding(["pattern": .text(pattern), "maxLength": 32])
     }
 
     private static let quantityPattern =
