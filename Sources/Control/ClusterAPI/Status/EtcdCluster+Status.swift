@@ -118,7 +118,7 @@ extension EtcdCluster {
         .time("revisionTime", "Time at which the member was last found healthy at a new revision."),
         .integer(
             "slot",
-            "Index of the member's port pair in the cluster's port block, starting at 0."
+            "Index of the member's peer port in the cluster's port block, starting at 0."
         ),
         .integer("restarts", "Number of times the member has been restarted."),
         .text("zone", "Zone of the member's node. Kubernetes only."),

@@ -7,7 +7,8 @@ extension StepRun {
     func allocateMember() async throws(OperatorError) {
         let view = ClusterView(record, seen)
         let (spec, tls) = (view.specForNewMembers, view.securesNewPeers)
-        let slot = try await placement.placeNewMember(of: record, in: spec.network)
+        let free = try await placement.placeNewMember(of: record, in: spec.network)
+        let slot = view.markingIfTemporary(free)
         // The disk of the member that is being replaced may be gone for good.
         let missing = await storage.missingDisks(of: spec)
         let disk = record.nextDisk(of: spec, without: missing)

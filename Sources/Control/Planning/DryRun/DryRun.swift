@@ -186,7 +186,7 @@ package struct DryRun {
         case .allocateMember:
             let view = ClusterView(record, seen)
             let (spec, tls) = (view.specForNewMembers, view.securesNewPeers)
-            let slot = freeSlot(in: spec.network)
+            let slot = view.markingIfTemporary(freeSlot(in: spec.network))
             change { $0.allocateMember(in: slot, on: $0.nextDisk(of: spec), peerTLS: tls) }
             if let name = record.members.last?.name {
                 seen.members.append(MemberObservation(name: name, directory: .gone))

@@ -41,10 +41,13 @@ extension ClusterView {
         return member.owner == .adopted ? .adopted : isOutdated(member) ? .outdated : .current
     }
 
-    /// Among members of equal value, followers go first, from the highest ordinal down.
+    /// Among members of equal value, a surge's temporary member goes first, and the leader last.
+    /// The others go from the highest client port down, or else from the highest ordinal.
     private func scaleDown(_ findings: Findings) -> [Proposal] {
-        func rank(_ member: MemberView) -> (Value, Int, Int) {
-            (value(of: member, findings), isLeader(member) ? 1 : 0, -member.record.ordinal)
+        func rank(_ member: MemberView) -> (Value, Int, Int, Int) {
+            let slot = member.record.slot
+            let role: Int = slot.isTemporary == true ? 0 : isLeader(member) ? 2 : 1
+            return (value(of: member, findings), role, -slot.clientNumber, -member.record.ordinal)
         }
         guard let member = staying.min(by: { rank($0) < rank($1) }) else { return [] }
         let updated = staying.filter { !isOutdated($0) }

@@ -1,15 +1,18 @@
 package import ClusterAPI
 
 extension ClusterRecord {
-    /// A member's address and its pair of ports within a block. A removed member frees its slot,
-    /// and free slots are reused in rotation.
+    /// A member's address and its two ports within a block of pairs. See `free(_:where:)`.
     package struct Slot: Hashable, Sendable, Codable {
         /// The IP address or host name.
         package let address: String
         /// The first port of the block.
         package let block: Int
-        /// The index of the pair in the block, from 0.
+        /// The index of the pair that has the peer port, from 0.
         package let number: Int
+        /// The index of the pair that has the client port; nil if that is `number` too.
+        private var client: Int?
+        /// True for the member that a surge replaces again at its end, and otherwise nil.
+        package internal(set) var isTemporary: Bool?
         /// Set where each member has a host name of its own in this DNS domain.
         package let domain: String?
 
@@ -31,8 +34,15 @@ extension ClusterRecord {
             self.domain = domain
         }
 
-        package var clientPort: Int { block + 2 * number }
-        package var peerPort: Int { clientPort + 1 }
+        func withClientPort(of other: Slot) -> Slot {
+            var slot = self
+            slot.client = other.clientNumber == number ? nil : other.clientNumber
+            return slot
+        }
+
+        var clientNumber: Int { client ?? number }
+        package var clientPort: Int { block + 2 * clientNumber }
+        package var peerPort: Int { block + 2 * number + 1 }
         package var clientURL: String { clientURL(tls: false) }
         package var peerURL: String { peerURL(tls: false) }
 

@@ -47,6 +47,9 @@ package struct ClusterRecord: Hashable, Sendable {
     /// Removed members, newest last. They keep IDs from being reused (safety rule 6), and show how
     /// often members were replaced (safety rule 15).
     package private(set) var departed: [Departed]
+    /// The client ports that members have left, newest last; nil if there are none. Some may be in
+    /// use again.
+    var vacatedPorts: [Int]?
     /// The voters added outside the operator, as last observed; nil if there are none.
     package var unmanagedVoters: [UnmanagedVoter]?
     /// The declared users, by name; nil if there are none.
@@ -178,14 +181,6 @@ extension ClusterRecord {
 
     var isOnKubernetes: Bool { members.contains { $0.slot.domain != nil } }
 
-    /// The free slots, least recently used first: a lagging member may still associate an address
-    /// with a removed member.
-    package func free(_ candidates: [Slot]) -> [Slot] {
-        func lastUse(_ slot: Slot) -> Int { departed.lastIndex { $0.slot == slot } ?? -1 }
-        return candidates.filter { !slots.contains($0) }
-            .sorted { (lastUse($0), $0.number) < (lastUse($1), $1.number) }
-    }
-
     /// The port block to use if the spec leaves the choice to the operator. During a move between
     /// blocks, this is the old one.
     package var block: Int { members.first?.slot.block ?? 0 }
@@ -204,7 +199,8 @@ extension ClusterRecord {
     ///
     /// - Parameter missing: Paths that take no writes. They are chosen only if no path does.
     package func nextDisk(of spec: ClusterSpec, without missing: [String] = []) -> String? {
-        func use(_ folder: String) -> Int { members.count { $0.disk == folder } }
+        let lasting = members.filter { !isLeftFromSurge($0) }
+        func use(_ folder: String) -> Int { lasting.count { $0.disk == folder } }
         let there = spec.storage.paths.filter { !missing.contains($0) }
         return (there.isEmpty ? spec.storage.paths : there).min { use($0) < use($1) }
     }
@@ -253,6 +249,7 @@ extension ClusterRecord {
     package mutating func forget(_ name: String) {
         guard let member = member(name) else { return }
         members.removeAll { $0.name == name }
+        vacatePort(of: member)
         guard let departure = member.departure else { return }
         departed.append(
             Departed(
@@ -292,13 +289,17 @@ extension ClusterRecord {
             return "two members have the same name"
         }
         let isPair = { (slot: Slot) in
-            (0..<Slot.count).contains(slot.number) && (1...65_500).contains(slot.block)
+            (0..<Slot.count).contains(slot.number) && (0..<Slot.count).contains(slot.clientNumber)
+                && (1...65_500).contains(slot.block)
         }
         if let lost = members.first(where: { !isPair($0.slot) }) {
             return "\(lost.name) has no valid port"
         }
-        let addresses = members.map { hostPort($0.slot.address, $0.slot.clientPort) }
-        if Set(addresses).count != members.count { return "two members have the same address" }
+        let clients = Set<String>(slots.map { $0.clientURL })
+        let peers = Set<String>(slots.map { $0.peerURL })
+        if min(clients.count, peers.count) < members.count {
+            return "two members have the same address"
+        }
         return nil
     }
 }
@@ -314,7 +315,7 @@ extension ClusterRecord: Codable {
         case phase, isStandby, recovery, reservedSeed
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
-        case formerRestarts, unusedSeeds
+        case formerRestarts, unusedSeeds, vacatedPorts
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers
         case unmanagedVoters = "strangers"
@@ -348,6 +349,7 @@ extension ClusterRecord: Codable {
         members = try fields.required(.members)
         nextOrdinal = try fields.required(.nextOrdinal)
         departed = try fields.required(.departed)
+        vacatedPorts = try fields.optional(.vacatedPorts)
         unmanagedVoters = try fields.optional(.unmanagedVoters)
         users = try fields.optional(.users)
         replaced = try fields.optional(.replaced)
@@ -388,6 +390,7 @@ extension ClusterRecord: Codable {
         try fields.encode(members, forKey: .members)
         try fields.encode(nextOrdinal, forKey: .nextOrdinal)
         try fields.encode(departed, forKey: .departed)
+        try fields.encodeIfPresent(vacatedPorts, forKey: .vacatedPorts)
         try fields.encodeIfPresent(unmanagedVoters, forKey: .unmanagedVoters)
         try fields.encodeIfPresent(users, forKey: .users)
         try fields.encodeIfPresent(adoption, forKey: .adoption)

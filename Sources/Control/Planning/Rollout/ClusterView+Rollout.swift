@@ -49,6 +49,8 @@ extension ClusterView {
                 "managed by this operator"
             } else if record.members.contains(where: record.hasOldPeerScheme) {
                 "on \(record.rollout?.tls?.securesPeers == true ? "https" : "http") peer URLs"
+            } else if record.members.contains(where: record.isLeftFromSurge) {
+                "on the original client ports"
             } else if let rollout = record.rollout {
                 "updated to generation \(rollout.target.metadata.shownGeneration)"
             } else {

@@ -135,12 +135,12 @@ extension ClusterRecord {
             && (launch.program != rollout.program || launch.pod ?? ClusterSpec.Pod() != spec.pod)
     }
 
-    /// Whether the member's peer URL or storage path is no longer the desired one. It is then
-    /// replaced rather than moved: its peers know it by that URL, and copying data is left to Raft.
+    /// Whether the member's URLs or storage path are no longer the desired ones. It is then
+    /// replaced rather than moved: its peers know it by its URL, and copying data is left to Raft.
     func isMisplaced(_ member: Member) -> Bool {
         let disks = (rollout?.target ?? applied).spec.storage.paths
         let isOnItsDisk = member.disk.map(disks.contains) ?? disks.isEmpty
-        if !isOnItsDisk || hasOldPeerScheme(member) { return true }
+        if !isOnItsDisk || hasOldPeerScheme(member) || isLeftFromSurge(member) { return true }
         guard member.slot.domain == nil, let network = rollout?.target.spec.network else {
             return false
         }

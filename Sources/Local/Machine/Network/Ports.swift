@@ -91,7 +91,7 @@ package final class Ports: Sendable {
         return slots
     }
 
-    /// Finds ports for an additional member: a pair that is neither reserved nor in use. It comes
+    /// Finds ports for an additional member: two that are neither reserved nor in use. They come
     /// from the block that the spec names, or else from the cluster's current block.
     package func extend(
         _ record: ClusterRecord,
@@ -100,24 +100,22 @@ package final class Ports: Sendable {
         var network = network
         if network.basePort == 0 { network.basePort = record.block }
         let others = reserved(besides: record.uid)
-        var failure: OperatorError?
-        for slot in record.free(Ports.slots(ClusterRecord.Slot.count, in: network)) {
-            guard Ports.all(in: [slot]).isDisjoint(with: others) else { continue }
-            do throws(OperatorError) {
-                try probe([slot])
-                return slot
-            } catch {
-                failure = failure ?? error
-            }
+        let block = Ports.slots(ClusterRecord.Slot.count, in: network)
+        let address = network.address
+        let usable = record.free(block) { !others.contains($0) && check(address, $0) == .free }
+        if let slot = usable.first { return slot }
+        // The probe's error names the process that is in the way.
+        if let slot = record.free(block, where: { !others.contains($0) }).first {
+            try probe([slot])
+            return slot
         }
         let last = network.basePort + Ports.block - 1
-        throw failure
-            ?? OperatorError(
-                .portInUse,
-                "all ports from \(network.basePort) to \(last) are reserved by other clusters",
-                at: network.address,
-                remedy: "choose another spec.network.basePort"
-            )
+        throw OperatorError(
+            .portInUse,
+            "all ports from \(network.basePort) to \(last) are reserved by other clusters",
+            at: network.address,
+            remedy: "choose another spec.network.basePort"
+        )
     }
 
     /// Throws unless every port of the slots can be listened on now.

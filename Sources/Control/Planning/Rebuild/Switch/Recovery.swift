@@ -179,6 +179,7 @@ extension ClusterRecord {
         unmanagedVoters = nil
         let oldID = self.clusterID
         recovery?.clusterID = oldID
+        for member in old.reversed() { vacatePort(of: member) }
         members = seeds
         passOver(seeds.map(\.name))
         self.clusterID = clusterID
