@@ -21,6 +21,7 @@ extension EndToEndTests {
             let again = try await cluster.operatorCommand("move-leader", "quickstart/quickstart-1")
             #expect(again.output == "quickstart-1 is already the leader\n")
 
+            let endpoint = try cluster.endpoints()[1]
             let first = try await cluster.operatorCommand("replace", "quickstart-1")
             #expect(first.status == 0, "\(first.errors)")
             let second = try await cluster.operatorCommand("replace", "quickstart-2")
@@ -32,6 +33,8 @@ extension EndToEndTests {
                     "quickstart-0", "quickstart-2", "quickstart-3",
                 ]
             }
+            let members = try cluster.status()["members"] as? [[String: Any]] ?? []
+            #expect(members.last?["clientURL"] as? String == endpoint)
         }
     }
 }

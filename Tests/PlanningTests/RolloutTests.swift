@@ -135,7 +135,7 @@ import Testing
         var cluster = DryRun()
         cluster.edit { $0.engine = .etcd(version: nil, binary: "/usr/bin/etcd") }
         let done = cluster.settle()
-        #expect(cluster.record.members.map(\.ordinal) == [3, 4, 5], "\(done)")
+        #expect(cluster.record.members.map(\.ordinal) == [4, 5, 6], "\(done)")
         #expect(cluster.record.members.allSatisfy { $0.launch?.program == "new" })
         #expect(cluster.mostAway == 0)
         #expect(!done.contains { $0.hasSuffix("with the new configuration") })

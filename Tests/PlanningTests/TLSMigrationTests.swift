@@ -6,7 +6,8 @@ import Testing
 @Suite struct TLSMigrationTests {
     private func stages(_ replicas: Int) -> String {
         let roll = String(repeating: "u", count: replicas)
-        return roll + String(repeating: "a", count: replicas) + roll
+        // The last roll replaces the surge's temporary member instead of restarting it.
+        return "\(roll)\(String(repeating: "a", count: replicas))\(roll.dropLast())a"
     }
 
     private func work(_ steps: [Step]) -> String { steps.outline.filter { $0 != "." } }
@@ -56,7 +57,7 @@ import Testing
         // The applied spec is the wanted one already, and the surge is still to come.
         #expect(plan(cluster.seen).notes.map(\.reason) == [.rollingOut])
         let surge = cluster.migrate()
-        #expect(surge.outline == "aaa.")
+        #expect(surge.outline == "aaaa.")
         #expect(cluster.schemes == ["https,http https"])
         cluster.edit { $0.tls.client.allowPlaintext = false }
         let roll = cluster.migrate()

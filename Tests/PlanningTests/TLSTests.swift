@@ -169,7 +169,7 @@ import Testing
         record.adopt(MemberList(clusterID: "c1", entries: entries), at: addresses)
         var cluster = DryRun(of: record, at: Orders.now.wall)
         let steps = cluster.migrate()
-        #expect(steps.outline.filter { $0 != "." } == (scheme == "https" ? "aaa" : "aaaaaauuu"))
+        #expect(steps.outline.filter { $0 != "." } == (scheme == "https" ? "aaa" : "aaaaaauua"))
         #expect(cluster.schemes == ["https https"])
     }
 

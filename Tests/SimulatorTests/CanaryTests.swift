@@ -185,6 +185,7 @@ import Testing
             in: 300,
             from: 20
         ),
+        find("client ports last (37)", "abandonsPorts", in: 100),
         find("no log is ever deleted", "deletesTrash", in: 40),
         find("no log is ever deleted", "purgesAnything", in: 40, from: 2),
         find("what was ordered down stays down (14)", "forgetsDown", in: 40, from: 3),

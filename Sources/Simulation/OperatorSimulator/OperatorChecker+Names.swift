@@ -27,12 +27,13 @@ extension OperatorChecker {
     static let target = "a restore brings what was asked for (2)"
     static let safety = "what a restore ends is kept (8)"
     static let revisions = "no revision comes again (28)"
+    static let addresses = "client ports last (37)"
 }
 
 extension OperatorChecker {
     static let allNames: [String] = [
         loss, end, beginning, twins, quorum, single, used, needed, deletion, haste, consent,
         obedience, repetition, trial, timing, engine, admission, hibernation, pause, unasked,
-        sharing, alarm, convergence, once, target, safety, revisions,
+        sharing, alarm, convergence, once, target, safety, revisions, addresses,
     ]
 }

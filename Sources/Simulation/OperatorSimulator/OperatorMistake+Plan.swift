@@ -116,7 +116,8 @@ extension OperatorMistake {
         case .purgesAnything:
             guard let space = seen.space, let trash = space.trash.first else { break }
             return act([.purge(data: trash.path)])
-        case .dropsUndecided, .deletesTrash, .ignoresLocks, .sharesDirectory, .forgetsSync,
+        case .abandonsPorts, .dropsUndecided, .deletesTrash, .ignoresLocks, .sharesDirectory,
+            .forgetsSync,
             .losesLastWrite, .trustsPrograms, .bringsLess, .dropsSafetyBackup, .reusesRevisions:
             break
         case .repeatsRestore:

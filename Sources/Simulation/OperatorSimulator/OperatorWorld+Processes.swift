@@ -19,6 +19,14 @@ extension OperatorWorld {
 
     func portCheck(_ address: String, _ port: Int) -> PortCheck {
         let isTaken = strangePorts.contains(port) || processes.contains { $0.listens(on: port) }
+        if isTaken, record?.slots.contains(where: { $0.clientPort == port }) != true {
+            clientPorts.excuse(port)
+        }
+        if options.mistake == .abandonsPorts,
+            record?.departed.contains(where: { $0.slot?.clientPort == port }) == true
+        {
+            return .busy
+        }
         return isTaken ? .busy : .free
     }
 

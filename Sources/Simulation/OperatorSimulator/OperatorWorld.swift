@@ -46,6 +46,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var lies: Set<String> = []
     /// Ports in use by unrelated processes.
     var strangePorts: Set<Int> = []
+    var clientPorts = ClientPortChecker()
     /// How many of the next seeds `Fault.lostSeed` strikes.
     var doomedSeeds = 0
     var lostQuestions = 0
@@ -272,6 +273,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         if site == nil { plan.jobs.removeAll { $0.kind != .fetching } }
         site?.decides(plan, seen)
         checker.decides(plan, seen)
+        checkClientPorts(plan, seen)
         if !plan.steps.isEmpty {
             let steps = plan.steps.map { "\($0)" }.joined(separator: ", ")
             note(.ask, "\(steps): \(plan.reason)")

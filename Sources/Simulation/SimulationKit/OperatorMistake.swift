@@ -58,6 +58,8 @@ package enum OperatorMistake: String, Sendable, CaseIterable {
     case forgetsSync
     /// The last write of a snapshot does not get into the seed of the new cluster.
     case losesLastWrite
+    /// The client port of a removed member is never used again.
+    case abandonsPorts
 
     /// What a restore has put the cluster back to once, it does again.
     case repeatsRestore

@@ -81,8 +81,10 @@ extension EndToEndTests.HealingUnderLoadTests {
             try await LoadedCluster.with(from, compatibility: "3.5") { loaded in
                 loaded.ledger.forgetWaits()
                 loaded.compatibility = nil
+                let endpoints = Set(try loaded.cluster.endpoints())
                 try loaded.edit("", to)
-                try await loaded.rolledOut(LoadedCluster.names(3, 4, 5), [])
+                try await loaded.rolledOut(LoadedCluster.names(4, 5, 6), [])
+                #expect(Set(try loaded.cluster.endpoints()) == endpoints)
                 for member in loaded.cluster.members() {
                     let isOurs = loaded.flags(of: member).contains {
                         $0.hasPrefix("--compatibility=")
@@ -126,21 +128,23 @@ extension EndToEndTests.HealingUnderLoadTests {
         try await LoadedCluster.with(.ours) { loaded in
             loaded.ledger.forgetWaits()
             try loaded.edit("storage: { paths: [\(folders.joined(separator: ", "))] }")
-            try await loaded.settle(as: LoadedCluster.names(3, 4, 5))
+            try await loaded.settle(as: LoadedCluster.names(4, 5, 6))
             loaded.ledger.expectNoOutage()
             for folder in folders {
                 let homes = fileNames(in: folder)
                 #expect(homes.count == 1)
-                let names = fileNames(in: "\(folder)/\(homes[0])").filter { !$0.hasPrefix(".") }
+                let names = fileNames(in: "\(folder)/\(homes[0])").filter {
+                    $0.hasPrefix("quickstart-")
+                }
                 #expect(names.count == 1, "one on each")
             }
             let home = "\(folders[0])/\(fileNames(in: folders[0])[0])"
-            let lost = try #require(fileNames(in: home).first { !$0.hasPrefix(".") })
+            let lost = try #require(fileNames(in: home).first { $0.hasPrefix("quickstart-") })
             try FileManager.default.removeItem(atPath: "\(home)/\(lost)")
             try loaded.kill(lost)
-            let left = LoadedCluster.names(3, 4, 5, 6).filter { $0 != lost }
+            let left = LoadedCluster.names(4, 5, 6, 7).filter { $0 != lost }
             try await loaded.settle(as: left)
-            #expect(fileNames(in: home).contains("quickstart-6"), "on the same disk")
+            #expect(fileNames(in: home).contains("quickstart-7"), "on the same disk")
         }
     }
 

@@ -53,9 +53,9 @@ extension EndToEndTests {
             try await LoadedCluster.with(kind) { loaded in
                 try await loaded.settle(with: 3)
                 try await loaded.roll(to: kind.rawValue, "", .ours)
-                try await loaded.settle(as: LoadedCluster.names(3, 4, 5))
+                try await loaded.settle(as: LoadedCluster.names(4, 5, 6))
                 try await loaded.roll(to: kind.rawValue, "", kind)
-                try await loaded.settle(as: LoadedCluster.names(6, 7, 8))
+                try await loaded.settle(as: LoadedCluster.names(8, 9, 10))
             }
         }
 
