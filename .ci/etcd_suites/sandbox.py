@@ -31,7 +31,10 @@ GRACE = 30
 class Sandbox:
     """Leaving the `with` block kills the tests in progress."""
 
-    def __init__(self, directory: Path, member: Path, release: str, work: Path) -> None:
+    def __init__(
+        self, directory: Path, member: Path, release: str, work: Path, threads: int
+    ) -> None:
+        self.threads = threads
         self.directory = directory
         self.work = work
         self.lock = threading.Lock()
@@ -47,7 +50,9 @@ class Sandbox:
         major, minor, _ = map(int, release.split("."))
         for name, version in (("etcd", minor), ("etcd-last-release", minor - 1)):
             command = shlex.join([str(member), f"--compatibility={major}.{version}"])
-            (work / "bin" / name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+            # A flag would not reach the members that have a configuration file.
+            script = f'#!/bin/sh\nexport AUTO_CLIENT_THREADS={threads}\nexec {command} "$@"\n'
+            (work / "bin" / name).write_text(script)
             (work / "bin" / name).chmod(0o755)
 
     def __enter__(self) -> Self:
@@ -80,7 +85,10 @@ class Sandbox:
         status = self.execute(test.suite, flags, log, test.timeout + GRACE, environment)
         if self.closed:
             raise Failed("the run was interrupted")
-        return verdicts.read(test.name, log.read_text(errors="replace"), status)
+        text = log.read_text(errors="replace")
+        if set(re.findall(r"client-threads\W+(\d+)", text)) - {str(self.threads)}:
+            raise Failed(f"a member did not have {self.threads} client threads; see {log}")
+        return verdicts.read(test.name, text, status)
 
     def execute(
         self, suite: str, flags: list[str], log: Path, timeout: int, environment: dict[str, str]

@@ -50,6 +50,8 @@ class Site(Operator):
         (root / f"site-{number}").mkdir()
         super().__init__(binary, root / f"site-{number}")
         self.name, self.number = self.directory.name, number
+        # Most hosts have cores for client threads. Every third site is like one that has not.
+        self.client_threads = "0" if number % 3 == 2 else "2"
         self.logins: dict[str, ssl.SSLContext] = {}
         self.last_replacement = 0.0
         self.started = 0.0
@@ -72,6 +74,7 @@ class Site(Operator):
             "auth": {"enabled": True},
             "settings": {
                 "snapshotCount": 1000,
+                "extraArgs": {"client-threads": self.client_threads},
                 "autoCompaction": {"mode": "Periodic", "retention": "2m"},
             },
             "healing": {"quorumLoss": {"after": "5s"}},
@@ -159,10 +162,14 @@ class Site(Operator):
         yield Level(now, f"{self.name} state directory, {role}", FILES, count)
 
     def complaints(self) -> Iterator[str]:
-        """Crashes and damage, which healing would otherwise hide."""
+        """Crashes and damage, which healing would otherwise hide, and wrong thread counts."""
         for directory, _, names in os.walk(self.directory):
             for log in (Path(directory, name) for name in names if ".log" in name):
                 # Logs are rotated and moved to the trash.
                 with contextlib.suppress(FileNotFoundError):
-                    if line := ALARMING.search(log.read_text(errors="replace")):
+                    text = log.read_text(errors="replace")
+                    if line := ALARMING.search(text):
                         yield f"{log} has: {line[0].strip()}"
+                    counts = set(re.findall(r"client-threads\W+(\d+)", text))
+                    if log.match("members/*/log/*") and counts - {self.client_threads}:
+                        yield f"{log} has client threads {counts}, not {self.client_threads}"

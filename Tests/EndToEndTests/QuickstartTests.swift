@@ -29,6 +29,12 @@ extension EndToEndTests {
             try await checkOptionsOfGet(cluster)
             try await checkTransaction(cluster)
             try await checkMembersAndStatus(cluster)
+            for ordinal in 0..<3 {
+                let members = "\(cluster.stateDirectory)/clusters/default/quickstart/members"
+                let log = try readFile("\(members)/quickstart-\(ordinal)/log/member.log")
+                let threads = ClientThreads.logged(in: String(decoding: log, as: UTF8.self))
+                #expect(threads == ClientThreads.count)
+            }
             await cluster.stop()
         }
 

@@ -400,7 +400,9 @@ private struct ReleaseFixture {
     func withOperator(_ body: () async throws -> Void) async throws {
         let controller = try Program(
             "\(builtPrograms())/etcd-operator",
-            ["run", "\(home)/specs", "--state-dir", state, "--stop-on-exit"]
+            ["run", "\(home)/specs", "--state-dir", state, "--stop-on-exit"],
+            // These scenarios cover the members of small hosts.
+            environment: ["AUTO_CLIENT_THREADS": "0"]
         )
         do {
             try await body()

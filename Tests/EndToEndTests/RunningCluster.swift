@@ -80,7 +80,8 @@ final class RunningCluster {
     {
         try Program(
             "\(builtPrograms())/etcd-operator",
-            ["run", spec, "--state-dir", state] + arguments
+            ["run", spec, "--state-dir", state] + arguments,
+            environment: ClientThreads.variables
         )
     }
 

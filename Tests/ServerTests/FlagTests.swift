@@ -13,6 +13,13 @@ import Testing
         return try Settings(flags, workingDirectory: "/work")
     }
 
+    @Test func `AUTO_CLIENT_THREADS counts only if the flag is auto`() throws {
+        let variables = ["AUTO_CLIENT_THREADS": "many"]
+        let error = #expect(throws: Fatal.self) { try settings([], variables) }
+        #expect(error?.description.contains("for AUTO_CLIENT_THREADS") == true)
+        _ = try settings(["--client-threads=1"], variables)
+    }
+
     @Test func `without flags a member is etcd's default member`() throws {
         let settings = try settings([])
         #expect(settings.name == "default")

@@ -6,7 +6,10 @@ import Libc
 /// The subset of the operator's environment that members inherit. Everything else is dropped,
 /// because an `ETCD_...` variable would configure a member differently from its spec.
 package func memberEnvironment() -> [String] {
-    ["HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ"].compactMap { name in
+    let names = [
+        "AUTO_CLIENT_THREADS", "HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ",
+    ]
+    return names.compactMap { name in
         environment(name).map { "\(name)=\($0)" }
     }
 }

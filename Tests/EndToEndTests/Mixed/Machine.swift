@@ -98,7 +98,8 @@ final class Machine {
                 "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
                 "--initial-cluster=\(cluster)", "--initial-cluster-state=\(state)",
                 "--logger=zap",
-            ] + flags
+            ] + flags,
+            environment: ClientThreads.variables
         )
     }
 

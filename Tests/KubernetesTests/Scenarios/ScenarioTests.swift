@@ -39,6 +39,13 @@ struct ScenarioTests {
         try await ScenarioCluster.run("core") { cluster in
             // Created first, so that its grace period passes during the other steps.
             try await cluster.namespace.apply(Self.clusterWithoutStorageClass)
+            if let threads = environment("E2E_CLIENT_THREADS") {
+                try await pollKubernetes("a member logs that it has \(threads) client threads") {
+                    let log = try await cluster.namespace.kubectl("logs", "quickstart-0")
+                    let match = log.firstMatch(of: #/client-threads\W+(\d+)/#)
+                    return match.map { String($0.output.1) } == threads
+                }
+            }
             try await cluster.step("delete the leader's Pod") { try await deleteLeader(cluster) }
             try await cluster.step("delete a PVC and its Pod") {
                 let victims = Array(try await cluster.followers().prefix(1))

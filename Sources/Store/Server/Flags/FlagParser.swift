@@ -6,6 +6,9 @@ package struct FlagParser {
     package private(set) var warnings: [String] = []
     /// What is not a flag nor a flag's value, where a command takes such.
     package private(set) var operands: [String] = []
+    /// What `--client-threads=auto` stands for, if not the number that suits the cores. Unlike an
+    /// `ETCD_` variable it yields to the flag, so operators and agents can pass it to members.
+    let autoClientThreads: String?
     private let table: [Flag]
     private var file: ConfigFile?
 
@@ -20,6 +23,7 @@ package struct FlagParser {
         takesOperands: Bool = false
     ) throws(Fatal) {
         self.table = table
+        autoClientThreads = environment["AUTO_CLIENT_THREADS"]
         try readArguments(arguments, takesOperands)
         let path = nonEmpty("config-file") ?? environment["ETCD_CONFIG_FILE"] ?? ""
         if path.isEmpty || isGiven("help") || isGiven("version") {

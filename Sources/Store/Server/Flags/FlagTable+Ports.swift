@@ -25,7 +25,7 @@ extension FlagTable {
             .text,
             "auto",
             "Threads for the TLS and HTTP/2 of clients, 0 to 64; auto is the number of cores "
-                + "minus 2, at most 8."
+                + "minus 2, at most 8, or $AUTO_CLIENT_THREADS."
         ),
     ]
 

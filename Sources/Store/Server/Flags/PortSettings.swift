@@ -16,7 +16,7 @@ struct PortSettings: Sendable {
         httpURLs = try Self.optionalURLs(flags, "listen-client-http-urls")
         metricsURLs = try Self.optionalURLs(flags, "listen-metrics-urls")
         reusesPort = flags.isOn("socket-reuse-port")
-        clientThreads = try Self.threadCount(flags.value("client-threads"))
+        clientThreads = try Self.threadCount(flags)
         clientTLS = try TLSFlags(flags, side: .client)
         peerTLS = try TLSFlags(flags, side: .peer)
         warnings = clientTLS.warnings + peerTLS.warnings
@@ -42,13 +42,19 @@ struct PortSettings: Sendable {
         }
     }
 
-    private static func threadCount(_ text: String) throws(Fatal) -> Int {
+    private static func threadCount(_ flags: FlagParser) throws(Fatal) -> Int {
+        var text: String = flags.value("client-threads")
+        var source = "--client-threads"
+        if text == "auto", let given = flags.autoClientThreads, !given.isEmpty {
+            text = given
+            source = "AUTO_CLIENT_THREADS"
+        }
         // The member's loop and its disk threads need about two cores.
         if text == "auto" { return min(max(System.coreCount - 2, 0), 8) }
         guard let count = Int(text), (0...64).contains(count) else {
             throw Fatal(
                 .configuration,
-                "invalid value \(JSONText.string(text)) for --client-threads",
+                "invalid value \(JSONText.string(text)) for \(source)",
                 remedy: "use auto, or a number from 0 to 64"
             )
         }

@@ -123,6 +123,7 @@ package enum Launcher {
                     "member-id": "\(server.identity.memberID)",
                     "cluster-id": "\(server.identity.clusterID)",
                     "client-urls": "\(list(settings.listenClientURLs))",
+                    "client-threads": "\(threads)",
                     "peer-urls": "\(list(settings.listenPeerURLs))",
                     "data-dir": "\(settings.dataDirectory)",
                     "version": "\(settings.announced.client)",
