@@ -114,6 +114,20 @@ import YAML
         #expect(count > 60)
     }
 
+    @Test func `every bound survives an API server, which stores it as a float`() throws {
+        let text = Node.yaml([
+            Node(tree), Node(CustomResourceDefinition<EtcdBackup>().tree),
+            Node(CustomResourceDefinition<UserResource>().tree),
+        ])
+        let bounds = text.matches(of: #/(?:minimum|maximum): -?(\d+)/#)
+        let limit: UInt64 = 1 << 53
+        #expect(bounds.count > 10)
+        for bound in bounds {
+            let size = try #require(UInt64(bound.output.1))
+            #expect(size < limit)
+        }
+    }
+
     /// What makes a schema structural, and each keyword one that a structural schema may have.
     private func check(_ node: FieldTree, at path: String, count: () -> Void) throws {
         count()

@@ -19,6 +19,17 @@ extension ScenarioTests {
                 try await cluster.step("take an EtcdBackup") {
                     try await cluster.backUp(to: server)
                 }
+                try await cluster.step("the API server accepts a restore to a revision") {
+                    let restore = #"{"id":"a","from":{"backup":"latest"},"to":{"revision":42}}"#
+                    let patch = #"-p={"spec":{"restore":\#(restore)}}"#
+                    try await cluster.namespace.kubectl(
+                        "patch",
+                        ScenarioCluster.object,
+                        "--type=merge",
+                        "--dry-run=server",
+                        patch
+                    )
+                }
                 let beforeTarget = cluster.writes
                 try await cluster.putAndAwaitLog("before")
                 try await Task.sleep(for: .seconds(3))
