@@ -110,6 +110,7 @@ extension WatchHub {
             mayFragment: watcher.options.contains(.fragments)
         )
         watcher.isProgressDue = false
+        watcher.lastEventRevision = events.lastRevision
         watcher.stream.lastEventsNumber = events.number
     }
 

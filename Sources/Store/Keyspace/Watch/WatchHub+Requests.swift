@@ -64,6 +64,21 @@ extension WatchHub {
         }
     }
 
+    /// Before a stream ends, sends each synced watch a progress notification, whether or not it
+    /// asked for them. Its client then resumes from here, and not from a compacted revision.
+    ///
+    /// A watch with an event at this revision gets none: older Go clients resume at a
+    /// notification's revision instead of after it, and would receive that event twice.
+    package func reportResumeRevision(on id: WatchStreamID) {
+        guard let stream = streams[id] else { return }
+        let quiet = stream.watchers.values.filter {
+            isUpToDate($0) && $0.lastEventRevision < revision
+        }
+        for watcher in quiet.sorted(by: { $0.id < $1.id }) {
+            reply(stream, watcher.id, revision: revision, .progress)
+        }
+    }
+
     /// Holds a request back until the transaction that is being prepared is published.
     private func postpone(on stream: WatchStream, _ request: @escaping (WatchHub) -> Void) {
         stream.hasPostponedRequests = true

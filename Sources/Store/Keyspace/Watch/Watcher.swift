@@ -29,6 +29,8 @@ final class Watcher {
     var queueSlot = 0
     /// Nothing was told since the last periodic progress report.
     var isProgressDue = true
+    /// Of the last event that it was sent; until then, the last revision before its start.
+    var lastEventRevision: Int64
 
     init(_ request: Watch, id: Int64, stream: WatchStream, keys: WatcherSet, next: Int64) {
         self.id = id
@@ -37,6 +39,7 @@ final class Watcher {
         options = request.options
         startRevision = request.startRevision
         self.next = next
+        lastEventRevision = next - 1
     }
 }
 

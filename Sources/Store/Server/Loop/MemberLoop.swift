@@ -37,6 +37,8 @@ final class MemberLoop {
     var onBehind: (() -> Void)?
     /// Told when the member was opened anew: its keyspace is another one.
     var onReopened: (() -> Void)?
+    /// Called once, shortly before a removed member exits.
+    var onRemoved: (() -> Void)?
 
     private var isTurnScheduled = false
     private(set) var isStopped = false
@@ -226,16 +228,8 @@ final class MemberLoop {
     }
 
     private func removedAccording(to peer: MemberID) {
-        fail(
-            Fatal(
-                .removed,
-                """
-                member \(transport.identity.memberID) was permanently removed from the cluster \
-                (reported by member \(peer))
-                """,
-                remedy: "start a new member with an empty data directory"
-            )
-        )
+        let what = "was permanently removed from the cluster (reported by member \(peer))"
+        leave(in: .milliseconds(100), what)
     }
 
     // MARK: Time
@@ -340,7 +334,7 @@ final class MemberLoop {
         }
         if turn.leaderChanged { answerLeaderWaiters() }
         if let term = turn.settledTerm { leaderRequests.fail(before: term) }
-        if turn.removedSelf { leaveSoon() }
+        if turn.removedSelf { leave(in: .seconds(1), "was removed from the cluster") }
         if let index = turn.releaseLogBefore { release(before: index) }
         if isStopped { return }
         if turn.hasMore { wakeLater() }
@@ -505,13 +499,15 @@ final class MemberLoop {
         }.nonisolated()
     }
 
-    /// A member that was removed goes on for a second, so that others learn of it.
-    private func leaveSoon() {
-        eventLoop.assumeIsolated().scheduleTask(in: .seconds(1)) {
+    /// A removed member goes on for a moment, so that its last messages reach peers and clients.
+    private func leave(in delay: TimeAmount, _ what: String) {
+        onRemoved?()
+        onRemoved = nil
+        eventLoop.assumeIsolated().scheduleTask(in: delay) {
             self.fail(
                 Fatal(
                     .removed,
-                    "member \(self.transport.identity.memberID) was removed from the cluster",
+                    "member \(self.transport.identity.memberID) \(what)",
                     remedy: "start a new member with an empty data directory"
                 )
             )

@@ -34,6 +34,7 @@ final class WatchService {
         calls.loop.onEarlyChanges = { [weak self] in self?.prepare($0) }
         calls.loop.onAuthChanged = { [weak self] in self?.endRevoked() }
         calls.loop.onBehind = { [weak self] in self?.sendAway() }
+        calls.loop.onRemoved = { [weak self] in self?.reportResumeRevisions() }
         calls.loop.onReopened = { [weak self] in self?.restore() }
     }
 
@@ -51,16 +52,23 @@ final class WatchService {
 
     /// Ends all streams, so that clients look for another member.
     func stop() {
+        reportResumeRevisions()
         for session in sessions.values { end(session, ServiceCalls.status(.stopped)) }
     }
 
     /// Clients resume their watches at another member, unless they asked to be told.
     private func sendAway() {
+        reportResumeRevisions()
         for session in sessions.values {
             let needsLeader = session.stream.metadata["hasleader"] == "true"
             session.stream.drainConnection()
             end(session, needsLeader ? ServiceCalls.status(.noLeader) : ServiceCalls.tryElsewhere)
         }
+    }
+
+    private func reportResumeRevisions() {
+        for id in sessions.keys { hub.reportResumeRevision(on: id) }
+        send()
     }
 
     /// Ends the streams that watch keys which their user may no longer read. Canceling one watch
