@@ -163,7 +163,7 @@ package final class TLSHandler: ChannelDuplexHandler {
 
     private func checkAddress(_ context: ChannelHandlerContext) {
         phase = .checkingAddress
-        let address: String = context.channel.remoteAddress?.ipAddress ?? "(none)"
+        let address: String = context.channel.remoteAddress?.unmapped.ipAddress ?? "(none)"
         let check = AddressCheck(address: address, hosts: session.peerHosts)
         sendCiphertext(context)
         check.run(on: context.eventLoop).assumeIsolated().whenSuccess { isAllowed in

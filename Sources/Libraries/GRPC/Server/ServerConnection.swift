@@ -56,7 +56,7 @@ final class ServerConnection: HTTP2Connection {
     // MARK: Life
 
     override func started() {
-        remoteAddress = context?.channel.remoteAddress
+        remoteAddress = context?.channel.remoteAddress?.unmapped
         scheduleCheck(after: liveness.firstCheck)
     }
 

@@ -2,6 +2,7 @@ import GRPC
 import Member
 import NIOCore
 import NIOHTTP1
+import TLS
 
 /// etcd's JSON gateway: serves HTTP requests by calling the gRPC methods in process.
 final class Gateway {
@@ -53,7 +54,7 @@ final class Gateway {
                 throw GRPCStatus(.invalidArgument, "X-HTTP-Method-Override is not supported")
             }
             var origin = try Self.origin(response.request.headers)
-            origin.remoteAddress = response.channel.remoteAddress
+            origin.remoteAddress = response.channel.remoteAddress?.unmapped
             let requests = try GatewayJSON.requests(in: body, for: route, dialect)
             let call = GatewayCall(route, requests, origin, response, self)
             waiting.append(call)

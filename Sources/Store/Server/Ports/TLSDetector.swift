@@ -44,7 +44,8 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         let channel = context.channel
-        if let address = channel.remoteAddress, let ip = address.ipAddress, let port = address.port
+        if let address = channel.remoteAddress?.unmapped, let ip = address.ipAddress,
+            let port = address.port
         {
             remote = ip.contains(":") ? "[\(ip)]:\(port)" : "\(ip):\(port)"
         }

@@ -15,6 +15,7 @@ final class Listener: Sendable {
     }
 
     /// Binds all URLs of a flag. URLs that differ only in their scheme share one socket.
+    /// `0.0.0.0` stands for all IPv4 and IPv6 addresses, as in etcd.
     /// `accept` runs for each connection, on one of `connectionLoops`, with the URLs of its socket.
     static func bind(
         _ urls: [ListenURL],
@@ -50,10 +51,17 @@ final class Listener: Sendable {
                 switch url.address {
                 case .tcp(let host, let port):
                     let reuse = NIOBSDSocket.Option(rawValue: SO_REUSEPORT)
-                    channel =
+                    let tcp =
                         bootstrap
                         .serverChannelOption(.socketOption(reuse), value: reusesPort ? 1 : 0)
-                        .bind(host: host == "localhost" ? "127.0.0.1" : host, port: port)
+                    // Without IPv6 this fails. The bind below reports what concerns IPv4 too.
+                    if host == "0.0.0.0", !namesIPv6(urls, port: port),
+                        let dualStack = try? await tcp.bind(host: "::", port: port).get()
+                    {
+                        channels.append(dualStack)
+                        continue
+                    }
+                    channel = tcp.bind(host: host == "localhost" ? "127.0.0.1" : host, port: port)
                 case .unix(let path):
                     let isStale = await !isListening(at: path, on: eventLoop)
                     channel = bootstrap.bind(
@@ -68,6 +76,14 @@ final class Listener: Sendable {
             }
         }
         return Listener(channels)
+    }
+
+    /// Whether a URL has an IPv6 address on this port, which a dual-stack socket would occupy.
+    private static func namesIPv6(_ urls: [ListenURL], port: Int) -> Bool {
+        urls.contains { url in
+            guard case .tcp(let host, let other) = url.address else { return false }
+            return other == port && host.contains(":")
+        }
     }
 
     /// A killed member leaves its socket file behind, which may be removed; that of a running
