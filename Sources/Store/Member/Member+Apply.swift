@@ -140,7 +140,10 @@ extension Member {
         if writeLog.isEnabled { output.loggedWrites += writeLog.applied(command.request, outcome) }
         guard case .success(let response) = outcome.result else { return outcome.result }
         leases.applied(command.request)
-        if case .auth = response { tokens.applied(command.request, index: command.index.rawValue) }
+        if case .auth = response {
+            let isReplayed = !hasCaughtUp && command.waiter == nil
+            tokens.applied(command.request, index: command.index.rawValue, isReplayed: isReplayed)
+        }
         // The write stands, since others may have room for it; its client learns that there is
         // none left here.
         return command.fitsQuota ? outcome.result : .failure(.noSpace)

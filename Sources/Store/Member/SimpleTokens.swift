@@ -1,21 +1,27 @@
+import Cryptography
 import EtcdProto
 import Keyspace
+import PlainText
 
-/// The simple tokens that this member accepts. Each comes from an Authenticate entry, so it is
-/// valid on every member that applied the entry, until it has been unused there for its TTL.
-///
-/// Tokens are not stored: after a restart or a snapshot installation, clients log in again.
+/// The simple tokens that this member accepts. Each comes from an Authenticate entry or from a
+/// `LoginTable`, and is valid until it has been unused for its TTL.
 struct SimpleTokens {
     private struct Session {
         let user: String
         /// Of the Authenticate entry.
         let index: UInt64
-        var lastUsed: Tick
+        /// The last tick at which it is valid.
+        var expiry: Tick
+        /// The expiry that follows from a known use. Only this one is passed on, since an entry
+        /// can be applied long after its login.
+        var sharedExpiry: Tick = 0
     }
 
     private let ttl: Int
-    /// By secret.
+    /// By the digest of the secret.
     private var sessions: [String: Session] = [:]
+    /// The digests of valid secrets, so that a request costs no hash.
+    private var digests: [String: String] = [:]
     /// Includes missed ticks, so that a stall does not extend a token's life.
     private var now: Tick = 0
     private var nextSweep: Tick = 0
@@ -29,16 +35,24 @@ struct SimpleTokens {
         now += ticks
         guard now >= nextSweep else { return }
         nextSweep = now + ttl
-        let oldest = now - ttl
-        sessions = sessions.filter { $0.value.lastUsed >= oldest }
+        sessions = sessions.filter { [now] in $0.value.expiry >= now }
+        digests = [:]
     }
 
     /// Follows an auth command that succeeded.
-    mutating func applied(_ request: InternalRaftRequest, index: UInt64) {
+    ///
+    /// - Parameter isReplayed: The entry may be from before this member started.
+    mutating func applied(_ request: InternalRaftRequest, index: UInt64, isReplayed: Bool) {
         // A member that issues JWTs logs no secret, and the index alone could be guessed.
         if request.hasAuthenticate, !request.authenticate.simpleToken.isEmpty {
-            let login = request.authenticate
-            sessions[login.simpleToken] = Session(user: login.name, index: index, lastUsed: now)
+            let logged = request.authenticate.simpleToken
+            let isDigest = logged.hasPrefix(SimpleToken.digestPrefix)
+            // It may have expired. If not, it is in a `LoginTable`, which etcd's tokens are not.
+            if isDigest, isReplayed { return }
+            let digest = isDigest ? logged : SimpleToken.digest(of: logged)
+            guard sessions[digest] == nil else { return }
+            let user = request.authenticate.name
+            sessions[digest] = Session(user: user, index: index, expiry: now + ttl)
         } else if request.hasAuthDisable {
             sessions = [:]
         } else if request.hasAuthUserDelete {
@@ -54,11 +68,44 @@ struct SimpleTokens {
 
     /// Returns the token's user and restarts its TTL.
     mutating func use(_ text: String) -> String? {
-        guard let token = SimpleToken(text), let session = sessions[token.secret],
-            token.names(entry: session.index), now - session.lastUsed <= ttl
+        guard let token = SimpleToken(text) else { return nil }
+        let cached = digests[token.secret]
+        let digest = cached ?? SimpleToken.digest(of: token.secret)
+        guard var session = sessions[digest], token.names(entry: session.index),
+            now <= session.expiry
         else { return nil }
-        if session.lastUsed != now { sessions[token.secret]?.lastUsed = now }
+        if cached == nil { digests[token.secret] = digest }
+        if session.sharedExpiry != now + ttl {
+            session.expiry = now + ttl
+            session.sharedExpiry = session.expiry
+            sessions[digest] = session
+        }
         return session.user
+    }
+
+    /// The most recently used first.
+    func logins(tickMilliseconds: Int) -> [LoginTable.Login] {
+        let logins = sessions.compactMap { digest, session -> LoginTable.Login? in
+            // Part of this tick has passed. Rounding up would let members keep a token alive.
+            let ticks = session.sharedExpiry - now - 1
+            guard ticks > 0 else { return nil }
+            return LoginTable.Login(
+                digest: digest,
+                user: session.user,
+                index: session.index,
+                millisecondsLeft: ticks * tickMilliseconds
+            )
+        }
+        return logins.sorted { ($0.millisecondsLeft, $0.index) > ($1.millisecondsLeft, $1.index) }
+    }
+
+    mutating func add(_ login: LoginTable.Login, ticksLeft: Int) {
+        let expiry = now + min(ticksLeft, ttl)
+        var session =
+            sessions[login.digest] ?? Session(user: login.user, index: login.index, expiry: expiry)
+        session.expiry = max(session.expiry, expiry)
+        session.sharedExpiry = max(session.sharedExpiry, expiry)
+        sessions[login.digest] = session
     }
 }
 
@@ -81,6 +128,15 @@ package struct SimpleToken {
         guard parts.count == 2, let index = UInt64(Substring(parts[1])) else { return nil }
         secret = String(Substring(parts[0]))
         self.index = index
+    }
+
+    /// A member that takes a digest for a secret still accepts no token made from it: like etcd, it
+    /// refuses a token with two dots.
+    fileprivate static let digestPrefix = "sha256."
+
+    /// What is logged and stored in place of a secret.
+    package static func digest(of secret: String) -> String {
+        digestPrefix + hexadecimal(SHA256.hash(data: Array(secret.utf8)))
     }
 
     package var text: String { "\(secret).\(index)" }

@@ -25,6 +25,7 @@ final class Authenticator {
     }
 
     let peerSupport: PeerAuthSupport
+    let sharing: LoginSharing
     private let loop: MemberLoop
     private let tokens: AuthSettings.Tokens
     private let trustsCommonName: Bool
@@ -36,6 +37,7 @@ final class Authenticator {
     init(loop: MemberLoop, settings: Settings) {
         self.loop = loop
         peerSupport = PeerAuthSupport(loop: loop)
+        sharing = LoginSharing(loop: loop, tokens: settings.auth.tokens)
         tokens = settings.auth.tokens
         trustsCommonName = settings.trustsClientCommonName
     }
@@ -46,13 +48,20 @@ final class Authenticator {
 
     /// Calls back once this member can judge the token. A simple token from another member may
     /// name an entry that is not applied here yet. A read barrier then decides, so that a made-up
-    /// index cannot keep the call waiting.
+    /// index cannot keep the call waiting. A member that has just started also asks its peers.
     func awaitToken(_ token: String?, _ done: @escaping (EtcdError?) -> Void) {
         guard isEnabled, case .simple = tokens, let token, let simple = SimpleToken(token),
-            simple.index >= loop.member.appliedIndex.rawValue,
             loop.member.user(ofSimpleToken: token) == nil
         else { return done(nil) }
-        loop.member.read { error in self.loop.perform { done(error) } }
+        guard simple.index >= loop.member.appliedIndex.rawValue else {
+            return sharing.awaitTables(for: token) { done(nil) }
+        }
+        loop.member.read { error in
+            self.loop.perform {
+                if let error { return done(error) }
+                self.sharing.awaitTables(for: token) { done(nil) }
+            }
+        }
         loop.wake()
     }
 
@@ -142,7 +151,7 @@ final class Authenticator {
 
     // MARK: Issuing
 
-    /// The secret part of a simple token, for its Authenticate entry; empty for other token types.
+    /// The secret part of a simple token; empty for other token types.
     func makeSecret() -> String {
         guard case .simple = tokens else { return "" }
         let letters = Array("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
@@ -150,16 +159,22 @@ final class Authenticator {
         return String((0..<16).compactMap { _ in letters.randomElement(using: &random) })
     }
 
+    /// What the Authenticate entry holds of a secret.
+    func loggedForm(of secret: String) -> String {
+        secret.isEmpty || sharing.needsLoggedSecrets ? secret : SimpleToken.digest(of: secret)
+    }
+
     /// The token for a login that was just applied at this index.
-    func token(
-        for login: InternalAuthenticateRequest,
-        index: UInt64
-    ) throws(EtcdError) -> String {
+    func token(for user: String, secret: String, index: UInt64) throws(EtcdError) -> String {
         switch tokens {
-        case .simple: return SimpleToken(secret: login.simpleToken, entry: index).text
+        case .simple:
+            let token = SimpleToken(secret: secret, entry: index).text
+            // Issuing counts as its first use, which puts it into the member's `LoginTable`.
+            _ = loop.member.user(ofSimpleToken: token)
+            return token
         case .jwt(let signer):
             let now = WallClock.milliseconds()
-            return try signer.token(for: current(login.name), atMillisecond: now)
+            return try signer.token(for: current(user), atMillisecond: now)
         case .disabled: throw .authFailed
         }
     }

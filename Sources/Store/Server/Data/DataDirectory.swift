@@ -8,6 +8,7 @@ package import Storage
 ///     <data-dir>/member/wal/        the write-ahead log, etcd's format (or see `WALDirectory`)
 ///     <data-dir>/member/store/      the keyspace, LMDB (`Member.StoreDirectories`)
 ///     <data-dir>/member/snapshot/   files of snapshots on their way; nothing of it is kept
+///     <data-dir>/member/logins      digests of simple tokens, between a stop and the next start
 ///     <data-dir>/member.etcd/       etcd's files from before a conversion (`Member.Conversion`)
 ///     <data-dir>/identity.json      name and ids, for people and the operator (see `Identity`)
 ///     <data-dir>/retired            a stamp: never start from here again
@@ -22,6 +23,7 @@ package struct DataDirectory: Sendable {
     /// The directory of all files but the stamps.
     package var member: String { path + "/member" }
     package var snapshots: String { path + "/member/snapshot" }
+    var logins: String { path + "/member/logins" }
 
     /// Whether somebody has begun to use the directory, or has forbidden to.
     package static func exists(_ path: String, on disk: any Disk) throws(Fatal) -> Bool {

@@ -1,7 +1,7 @@
 import FoundationEssentials
 import Glibc
 
-/// The time of day, for people to read; nothing is decided by it.
+/// The time of day. Only the expiry of tokens depends on it.
 package enum WallClock {
     /// Milliseconds since 1970.
     package static func milliseconds() -> Int64 {

@@ -13,6 +13,7 @@ final class PeerEndpoints {
     private let questions: PeerQuestions
     private let leases: LeaseEndpoints
     private let authSupport: PeerAuthSupport
+    private let logins: LoginSharing
 
     init(loop: MemberLoop, announced: AnnouncedVersion, auth: Authenticator) {
         self.loop = loop
@@ -20,6 +21,7 @@ final class PeerEndpoints {
         self.announced = announced
         questions = PeerQuestions(loop: loop, auth: auth)
         authSupport = auth.peerSupport
+        logins = auth.sharing
     }
 
     /// A message by post: what a stream carries is bounded by the sender, but here anybody sends.
@@ -56,6 +58,7 @@ final class PeerEndpoints {
                 if LeaseEndpoints.serves(path) {
                     return self.leases.answer(head, path, body, reply)
                 }
+                if path == LoginSharing.path { return self.logins.answer(head, reply) }
                 reply(self.answer(head, body))
             },
             onClosed: { _ in
@@ -71,6 +74,7 @@ final class PeerEndpoints {
             identity.incompatibility(of: head.headers) == nil
         else { return }
         authSupport.note(head.headers, from: peer)
+        logins.note(head.headers, from: peer)
         link.acceptsStreamedSnapshots = head.headers.contains(name: StreamedSnapshot.supportHeader)
     }
 

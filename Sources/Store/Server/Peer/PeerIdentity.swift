@@ -31,6 +31,7 @@ package struct PeerIdentity: Sendable {
             "X-Etcd-Cluster-ID": clusterID.description,
             "X-PeerURLs": peerURLs.joined(separator: ","),
             PeerAuthSupport.header: "supported",
+            LoginSharing.supportHeader: "supported",
             StreamedSnapshot.supportHeader: "supported",
         ]
         if let peer { headers.add(name: "X-Raft-To", value: peer.description) }

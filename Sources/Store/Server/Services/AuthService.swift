@@ -241,8 +241,8 @@ final class AuthService {
     ) {
         var command = InternalRaftRequest()
         command.authenticate.name = request.name
-        command.authenticate.simpleToken = calls.auth.makeSecret()
-        let login = command.authenticate
+        let secret = calls.auth.makeSecret()
+        command.authenticate.simpleToken = calls.auth.loggedForm(of: secret)
         calls.member.propose(command) { result in
             do throws(EtcdError) {
                 guard case .auth(.authenticated(let index)) = try result.get() else {
@@ -254,7 +254,11 @@ final class AuthService {
                 }
                 var response = AuthenticateResponse()
                 response.header = self.calls.header()
-                response.token = try self.calls.auth.token(for: login, index: index)
+                response.token = try self.calls.auth.token(
+                    for: request.name,
+                    secret: secret,
+                    index: index
+                )
                 reply(.success(response))
             } catch {
                 reply(.failure(error))

@@ -28,6 +28,8 @@ final class Assembly {
     let identity: Identity
     let loop: MemberLoop
     let watches: WatchService
+    let logins: LoginSharing
+    let loginFile: LoginFile
     private let clientPort: ClientPort
     private let clientThreads: ClientThreads?
     let peerPort: PeerPort
@@ -78,6 +80,8 @@ final class Assembly {
         loop.onLoggedWrites = { lines.write($0) }
         readyTime = .nanoseconds(settings.readyNanoseconds)
         let auth = Authenticator(loop: loop, settings: settings)
+        logins = auth.sharing
+        loginFile = LoginFile(path: plan.directory.logins, disk: plan.disk, logger: logger)
         peerPort = PeerPort(PeerEndpoints(loop: loop, announced: settings.announced, auth: auth))
         let calls = ServiceCalls(loop: loop, auth: auth)
         watches = WatchService(
@@ -92,7 +96,9 @@ final class Assembly {
     }
 
     func start(_ remotes: [MemberInfo]) {
+        loginFile.load(into: loop.member)
         loop.start()
+        logins.run()
         monitor.start()
         for remote in remotes { loop.transport.addRemote(remote.id, urls: remote.peerURLs) }
         loop.eventLoop.assumeIsolated().scheduleTask(in: readyTime) { self.promiseToServe() }

@@ -194,14 +194,17 @@ package final class MemberServer: Sendable {
         logger = plan.logger
     }
 
-    /// Hands leadership over, stops accepting, lets open calls finish for a moment, brings
-    /// everything applied into the backend and closes the files.
+    /// Hands leadership and logins over, stops accepting, lets open calls finish for a moment,
+    /// brings everything applied into the backend and closes the files.
     package func stop() async {
         logger.info("stopping")
         let assembly = assembly
         let handedOver = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { assembly.value.loop.handOver { handedOver.succeed() } }
         await settle(handedOver.futureResult)
+        let shared = eventLoop.makePromise(of: Void.self)
+        eventLoop.execute { assembly.value.logins.handOver { shared.succeed() } }
+        await settle(shared.futureResult)
         await ports.close()
         let drained = eventLoop.makePromise(of: Void.self)
         eventLoop.execute {
@@ -217,6 +220,10 @@ package final class MemberServer: Sendable {
         let flushed = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { assembly.value.loop.flushBackend { flushed.succeed() } }
         await settle(flushed.futureResult)
+        let saved = eventLoop.submit {
+            assembly.value.loginFile.save(assembly.value.loop.member.loginTable)
+        }
+        await settle(saved)
         await halt()
         logger.info("stopped")
     }
