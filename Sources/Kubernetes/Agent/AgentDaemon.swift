@@ -72,7 +72,7 @@ package final class AgentDaemon: Sendable {
         ]
         defer { for task in others { task.cancel() } }
         await termination()
-        try agent.shutDown()
+        while try !agent.shutDown() { try await Task.sleep(for: .milliseconds(20)) }
         while agent.isRunning { try await Task.sleep(for: .milliseconds(20)) }
         log.cancel()
         await log.value
@@ -99,7 +99,7 @@ package final class AgentDaemon: Sendable {
         let address = hostPort(agent.identity.podIP, agent.identity.slot.clientPort)
         var probe = ReadinessProbe(certificates: agent.volume.certificatesPath)
         await readiness.run {
-            let mayServe = agent.isRunning && !agent.processes.isStopping(agent.volume.files.data)
+            let mayServe = agent.wantsClients
             let scheme: String = agent.state.withLock { $0.servesTLS ? "https" : "http" }
             return await probe.isReady(at: mayServe ? "\(scheme)://\(address)" : nil)
         }

@@ -116,6 +116,8 @@ extension MemberAgent {
         switch order {
         case .start, .stop:
             break
+        case .leaveService(let duration):
+            leaveService(for: duration)
         case .stamp(let record):
             try volume.initialize(for: record)
             try await volumes.stamp(member, in: record)
@@ -240,7 +242,7 @@ extension Order {
     fileprivate var isExclusive: Bool {
         switch self {
         case .stop, .state, .isAuthenticationEnabled, .checkSpaceToSalvage, .readSnapshot: false
-        case .replaceCertificates, .transfer(.offer), .transfer(.withdraw): false
+        case .leaveService, .replaceCertificates, .transfer(.offer), .transfer(.withdraw): false
         default: true
         }
     }

@@ -24,7 +24,10 @@ package final class MemberAgent: Sendable {
         var serial: Order.Serial?
         /// An order is using the volume.
         var isBusy = false
-        var isShuttingDown = false
+        var shuttingDownSince: Duration?
+        var isShuttingDown: Bool { shuttingDownSince != nil }
+        /// See `Order.leaveService`.
+        var unreadyUntil: Duration?
         var isNameResolved = false
         /// The latest process was started with certificates.
         var servesTLS = false
@@ -129,6 +132,7 @@ package final class MemberAgent: Sendable {
         let cursor = AgentReport.Cursor(agent: instance, exits: known.exitCount)
         var report = AgentReport(cursor: cursor, volume: observed)
         report.buildsSeedsTogether = true
+        report.canLeaveService = true
         let now = clocks.monotonicNow()
         if case .running(let id, let since) = process.state {
             report.processID = id
@@ -218,6 +222,7 @@ package final class MemberAgent: Sendable {
         let servesTLS = arguments.contains { $0.hasPrefix("--cert-file=") }
         state.withLock { state in
             state.lastCause = nil
+            state.unreadyUntil = nil
             state.servesTLS = servesTLS
             state.earlierMemoryKills = kills
         }
@@ -261,11 +266,34 @@ package final class MemberAgent: Sendable {
         _ = try launch(start.arguments, as: .existing)
     }
 
-    /// Sends the member SIGTERM, and starts no other. The kubelet enforces the grace period.
-    package func shutDown() throws(OperatorError) {
-        state.withLock { $0.isShuttingDown = true }
+    /// False if the readiness probe must fail, whatever the member would respond.
+    package var wantsClients: Bool {
+        if let until = state.withLock({ $0.unreadyUntil }), clocks.monotonicNow() < until {
+            return false
+        }
+        return isRunning && !processes.isStopping(volume.files.data)
+    }
+
+    func leaveService(for duration: Duration) {
+        let until = clocks.monotonicNow() + duration
+        state.withLock { $0.unreadyUntil = until }
+    }
+
+    /// Starts no more members, and sends SIGTERM once the nodes have had time to take the
+    /// terminating Pod out of its Services. The kubelet enforces the grace period.
+    ///
+    /// - Returns: False if it must be called again.
+    package func shutDown() throws(OperatorError) -> Bool {
+        let now = clocks.monotonicNow()
+        let since = state.withLock { state -> Duration in
+            let since = state.shuttingDownSince ?? now
+            state.shuttingDownSince = since
+            return since
+        }
+        if isRunning, now - since < serviceRoutingDelay { return false }
         try ledger.withLock { _ throws(OperatorError) in
             _ = try processes.stop(volume.files.data, patience: .seconds(3600))
         }
+        return true
     }
 }

@@ -90,7 +90,7 @@ package final class AgentClient: AgentConnection {
             case .readSnapshot, .installStandby: .seconds(1800)
             case .walEnd, .isAuthenticationEnabled: .seconds(120)
             case .clusterVersion, .verifyWAL, .clearSeed, .clearRecoveryWork: .seconds(120)
-            case .updateCopy, .replaceCertificates: .seconds(3)
+            case .updateCopy, .replaceCertificates, .leaveService: .seconds(3)
             default: .seconds(15)
             }
         let request = AgentRequest.Execute(order, to: recipient, uid: uid, serial: serial)

@@ -55,6 +55,8 @@ package struct AgentReport: Sendable, Codable {
     package var certificates: CertificateFiles?
     /// Nil if the agent is too old to build one of several seeds.
     package var buildsSeedsTogether: Bool?
+    /// Nil if the agent is too old for `Order.leaveService`.
+    package var canLeaveService: Bool?
 
     package init(cursor: Cursor, volume: VolumeObservation) {
         self.cursor = cursor

@@ -13,6 +13,8 @@ package indirect enum Order: Sendable, Codable {
     case start(arguments: [String], state: InitialState)
     /// Sets `process` if a signal was sent. Also prevents unasked restarts.
     case stop(gracePeriod: Duration)
+    /// Fails the readiness probe for this long, or until the next start. The member keeps serving.
+    case leaveService(duration: Duration)
     case stamp(record: ClusterRecord)
     case updateCopy(record: ClusterRecord)
     case markDamaged(reason: String)
@@ -84,6 +86,10 @@ package indirect enum Order: Sendable, Codable {
         }
     }
 }
+
+/// How long nodes may still send new connections to a Pod that is terminating or no longer ready.
+/// By default, kube-proxy updates its rules at most once a second.
+package let serviceRoutingDelay = Duration.seconds(2)
 
 /// What an order produced.
 package struct OrderResult: Sendable, Codable {

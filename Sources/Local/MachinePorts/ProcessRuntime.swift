@@ -79,6 +79,9 @@ package final class ProcessRuntime: Runtime, Placement {
         return nil
     }
 
+    /// On a machine, clients choose their member themselves.
+    package func divertClients(from member: String, to others: [String]) async -> String? { nil }
+
     /// Nothing on a machine evicts members.
     package func admitDisruption(
         of member: String,

@@ -52,17 +52,21 @@ extension ClusterWorker {
         return awaited
     }
 
-    /// Asks the runtime, whose evictions the planner cannot see coming.
+    /// Asks the runtime, whose evictions and routing of clients the planner cannot see.
     private func admitDisruption(
         by step: Step,
         _ seen: Observation
     ) async -> (isAdmitted: Bool, awaited: String?) {
         guard let disruption = step.disruption(in: seen) else { return (true, nil) }
         do throws(OperatorError) {
-            let awaited = try await executor.runtime.admitDisruption(
+            var awaited = try await executor.runtime.admitDisruption(
                 of: disruption.member,
                 relyingOn: disruption.others
             )
+            if awaited == nil, step.divertsClients {
+                let (member, others) = disruption
+                awaited = await executor.runtime.divertClients(from: member, to: others)
+            }
             return (awaited == nil, awaited)
         } catch {
             reporter.noteError(error)

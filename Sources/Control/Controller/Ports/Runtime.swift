@@ -74,6 +74,12 @@ package protocol Runtime: Sendable {
         relyingOn others: [String]
     ) async throws(OperatorError) -> String?
 
+    /// Called before an admitted step stops or removes a serving voter, until it returns nil, which
+    /// it does within a bounded time. Clients return by themselves if the step does not follow.
+    ///
+    /// - Returns: What the step has to wait for; nil once new connections go to the others.
+    func divertClients(from member: String, to others: [String]) async -> String?
+
     /// Starts a member, unless its data is in use.
     ///
     /// - Parameter binary: As `ProgramStore` returned it.

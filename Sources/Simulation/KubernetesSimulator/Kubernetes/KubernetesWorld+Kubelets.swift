@@ -57,7 +57,7 @@ extension KubernetesWorld {
         if let process = running.memberProcess, process.terminatedAt == nil,
             let replica = process.replica, leader(ofServingVoter: replica) != nil
         {
-            running.readyAt = stage.now
+            if running.agent?.wantsClients != false { running.readyAt = stage.now }
             checker.memberServes(pod.name)
         }
         var isReady = false
@@ -106,8 +106,10 @@ extension KubernetesWorld {
         if let running, !running.isTerminating {
             running.isTerminating = true
             if running.isOriginal { statefulSet?.stop(in: running) }
+        }
+        if let agent = running?.agent {
             do throws(OperatorError) {
-                try running.agent?.shutDown()
+                guard try agent.shutDown() else { return }
             } catch {
                 note(.message, "the agent of \(pod.name) fails to stop its member: \(error)")
             }

@@ -1,0 +1,21 @@
+import AgentProtocol
+import Controller
+
+extension PodRuntime {
+    package func divertClients(from member: String, to others: [String]) async -> String? {
+        let evidence = agents[member].evidence
+        // Emptying the Service would only lengthen the outage.
+        guard evidence.report?.canLeaveService == true,
+            others.contains(where: { agents[$0].evidence.pod?.isReady == true })
+        else { return nil }
+        do throws(OperatorError) {
+            try await send(.leaveService(duration: ServiceExit.orderDuration), to: member)
+        } catch {
+            context.warn("cannot take \(member) out of the client Service", error)
+        }
+        let now = context.clocks.monotonicNow()
+        let isReady = evidence.pod?.isReady == true
+        agents.update(member) { $0.serviceExit.noteOrder(at: now, isPodReady: isReady) }
+        return agents[member].serviceExit.isOver ? nil : "\(member) to leave the client Service"
+    }
+}
