@@ -18,7 +18,7 @@ import Testing
         let counters = [
             "stepBootstrapped", "stepMemberPromoted", "stepRolledOut", "podEvicted",
             "replacementGranted", "replacementRefused", "adoptionCompleted", "adoptionCanceled",
-            "roomMade",
+            "roomMade", "leftServiceFirst",
         ]
         for counter in counters {
             let reached: Int = summary.occasions[counter] ?? 0
@@ -50,6 +50,7 @@ import Testing
             ("replacesClaims", "no needed PVC is deleted"),
             ("emptyBudget", "voluntary disruption keeps quorum"),
             ("skipsEvictionHold", "voluntary disruption keeps quorum"),
+            ("staysInService", "a member leaves the Service before it stops"),
             ("truncatesSnapshot", "no acknowledged write is lost"),
             ("losesSafetyBackup", "a restore can be undone, and reuses no revision"),
             ("missesSpecEdits", "convergence"),

@@ -50,6 +50,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case emptyBudget
     /// The PDB is not raised before the operator disrupts a voter.
     case skipsEvictionHold
+    /// A member is stopped without leaving the client Service first.
+    case staysInService
     /// A recovery omits the last write of the survivor's snapshot.
     case truncatesSnapshot
     /// The operator keeps the first spec that it read.
@@ -65,7 +67,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .emptyBudget: [.eviction]
         case .skipsEvictionHold: [.eviction, .settings]
         case .truncatesSnapshot: [.claimDeletion]
-        case .missesSpecEdits: [.settings]
+        case .missesSpecEdits, .staysInService: [.settings]
         case .losesSafetyBackup: [.restore]
         }
     }

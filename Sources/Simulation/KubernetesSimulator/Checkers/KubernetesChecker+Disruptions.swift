@@ -27,6 +27,7 @@ extension KubernetesChecker {
         guard let voter = servingVoter(in: container), voter.roster.voters.count > 2,
             let record = world.record, record.recovery == nil
         else { return }
+        checkLeftService(container)
         disrupt(voter.id, of: voter.roster, how: "stopped by the operator")
     }
 
@@ -35,8 +36,29 @@ extension KubernetesChecker {
         guard !member.isLearner, disrupted[member.id] == nil,
             let container = world.container(of: member.name), servingVoter(in: container) != nil
         else { return }
+        checkLeftService(container)
         let remaining = roster.voters.filter { $0.id != member.id }
         checkQuorum(of: remaining, after: "\(member.name) was removed")
+    }
+
+    private func checkLeftService(_ container: Container) {
+        func isReady(_ container: Container) -> Bool {
+            !container.isOriginal
+                && world.store.get(.pods, container.volume.member)?.isReady == true
+        }
+        if container.isOriginal || container.hasOldAgent { return }
+        guard isReady(container) else { return world.stage.count(.leftServiceFirst) }
+        // Other faults can outdate a Pod's readiness, or use up the operator's bounded wait.
+        let planned: [Fault] = [.settings, .replacement]
+        let isCalm = Fault.allCases.allSatisfy {
+            planned.contains($0) || world.stage.faultCounts[$0] == 0
+        }
+        let hasAlternative = world.containers.contains { (other: Container) -> Bool in
+            guard other !== container, let since = other.memberProcess?.since else { return false }
+            return isReady(other) && world.stage.now - since > 20_000_000
+        }
+        guard isCalm, hasAlternative else { return }
+        report(Self.service, "\(container.volume.member) was taken out while its Pod was ready")
     }
 
     private func container(of pod: Object) -> Container? {

@@ -14,7 +14,9 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let convergence = "convergence"
     static let adoption = "an adoption keeps clients' names, and can be undone"
     static let patience = "a late node or volume is waited for"
+    static let service = "a member leaves the Service before it stops"
     static let allNames = [
+        service,
         oneCluster, neededClaims, quorum, durability, restores, adoption, patience, convergence,
     ]
 

@@ -40,6 +40,12 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     /// It belongs to the adopted StatefulSet, and has a script instead of an agent.
     var isOriginal: Bool { world.statefulSet?.podNames.contains(volume.member) == true }
 
+    /// Its agent reports no support for `Order.leaveService`, like that of an earlier release. Its
+    /// Pod is then ready when the member stops, and only the raised PDB holds evictions back.
+    var hasOldAgent: Bool {
+        volume.member.hasSuffix("1") || world.options.bug == .skipsEvictionHold
+    }
+
     func startAgent() {
         if isOriginal { return }
         let root: StateDirectory

@@ -24,6 +24,9 @@ struct AgentPort: AgentConnection {
         var report = try await agent(in: container).observe(request)
         // The agent's daemon finds this out, and is not simulated.
         report.isNameResolved = world.stage.now - container.startedAt >= 1_000_000
+        if container.hasOldAgent || world.options.bug == .staysInService {
+            report.canLeaveService = nil
+        }
         return report
     }
 

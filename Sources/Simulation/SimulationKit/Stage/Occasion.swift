@@ -132,6 +132,8 @@ package enum Occasion: String, CaseIterable, Sendable {
     case evictionRefused
     /// A voter was evicted that no PDB selected, such as one that had just been promoted.
     case uncoveredVoterEvicted
+    /// A serving voter was out of the client Service when the operator stopped or removed it.
+    case leftServiceFirst
     /// An agent refused an order because it had received a later one.
     case staleOrderRefused
     /// A deposed operator sent an order or a mutating request.
