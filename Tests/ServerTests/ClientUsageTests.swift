@@ -1,6 +1,7 @@
 import EtcdProto
 import GRPC
 import NIOCore
+import NIOPosix
 import Server
 import SwiftProtobuf
 import TestKit
@@ -59,6 +60,31 @@ extension RunningMembers {
                 timeout: .seconds(10)
             )
             return try TopResponse(serializedBytes: bytes).clients
+        }
+
+        @Test func `the IPv4 wildcard serves both families, each under its own address`()
+            async throws
+        {
+            let hasIPv6 = try System.enumerateDevices().contains { $0.address?.ipAddress == "::1" }
+            try await AuthCluster.with { cluster in
+                let port = cluster.clientPort(0)
+                try cluster.start(0, ["--listen-client-urls=http://0.0.0.0:\(port)"])
+                let client = try await cluster.connect()
+                var expected: Set<String> = ["127.0.0.1"]
+                if hasIPv6 {
+                    let group = MultiThreadedEventLoopGroup.singleton
+                    let other = try await GRPCConnection.connect(
+                        host: "::1",
+                        port: port,
+                        group: group
+                    )
+                    #expect(try await AuthClient(connection: other).put("a") == "OK")
+                    await other.close()
+                    expected.insert("::1")
+                }
+                let addresses = try await top(client).map { $0.address }
+                #expect(Set(addresses) == expected)
+            }
         }
 
         @Test(arguments: [0, 2])

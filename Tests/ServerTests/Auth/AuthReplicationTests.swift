@@ -62,7 +62,7 @@ extension RunningMembers {
 
         /// A restored log starts after its snapshot, so the member that joins is sent one.
         @Test(arguments: [false, true])
-        func `users reach a new member by snapshot and survive its restart`(
+        func `users and logins reach a new member by snapshot and survive its restart`(
             isUpstream: Bool
         ) async throws {
             let program: String? = try isUpstream ? EtcdRelease.v3_5.tool("etcd") : nil
@@ -80,6 +80,9 @@ extension RunningMembers {
                     try cluster.start(1, of: 2, program: program, flags)
                     let joined = try await cluster.connect(1)
                     #expect(try await joined.get("a") == "user name is empty")
+                    if !isUpstream {
+                        #expect(try await joined.with(token: root.token).put("a") == "OK")
+                    }
                     if servesTokens { #expect(try await joined.logIn("admin").put("a") == "OK") }
                     try await cluster.stop(1)
                 }
