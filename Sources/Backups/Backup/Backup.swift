@@ -72,6 +72,8 @@ package struct Backup: Hashable, Sendable, Codable {
     package var origin: TimelineOrigin?
     /// The users that the operator managed; nil if unknown.
     package var users: [String]?
+    /// The number of leases; nil if unknown.
+    package var leases: Int64?
     /// The cluster's declaration at that time; nil where only the rest is remembered.
     package var resource: FieldTree?
 

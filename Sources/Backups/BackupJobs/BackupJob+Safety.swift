@@ -79,7 +79,7 @@ extension BackupJob {
         )
         let sums = try Packing(snapshot: snapshot, object: object, ring: ring, context: context)
             .run()
-        let manifest = Backup(
+        var manifest = Backup(
             name: backup,
             of: record.cluster,
             uid: record.uid,
@@ -98,6 +98,7 @@ extension BackupJob {
             keyID: ring.sealingKey,
             resource: record.accepted.toKeep.tree
         )
+        manifest.leases = facts.leases
         try storing { () throws(StoreError) in
             try targets.write { copy, _ throws(StoreError) in
                 try copy.add(manifest, object, ring) { _ in }

@@ -255,6 +255,7 @@ package struct BackupJob: Sendable {
         )
         if order.isAutomatic { backup.isAutomatic = true }
         backup.origin = record.origin
+        backup.leases = facts.leases
         backup.users = users.flatMap { $0.isEmpty ? nil : $0.sorted() }
         backup.authRevision = authRevision == 0 ? nil : authRevision
         // By now the delta job has detected any divergence.

@@ -143,7 +143,7 @@ package struct PastSnapshot {
     }
 
     /// The last revision in the snapshot. `point` has a higher one if a restore began a timeline
-    /// with this data, and nothing has changed since.
+    /// with this data and its leases, and nothing has changed since.
     var revision: Int64 { legs.last?.revision ?? target?.revision ?? backup.revision }
 
     /// The backup's own snapshot is all that it takes.

@@ -169,6 +169,29 @@ package struct PrefixRestore {
         return outcome
     }
 
+    /// Comes after `apply`, so that the next holder of a lock reads the restored keys. Returns what
+    /// to report.
+    package func handleLeases(_ action: PrefixLeases.Action) async throws(OperatorError) -> String?
+    {
+        let client = client()
+        do throws(MemberError) {
+            let leases = try await PrefixLeases(action, in: spans, client)
+            await client.close()
+            return leases.summary
+        } catch {
+            await client.close()
+            // Advice is not worth another attempt, which would undo the writes since this one.
+            guard action == .revoke else {
+                return "cannot list the leases (\(error)); restart the clients that hold one"
+            }
+            throw OperatorError(
+                .member,
+                "the keys are restored, but some leases were not revoked: \(error)",
+                remedy: "another attempt restores the keys again, and revokes the rest"
+            )
+        }
+    }
+
     /// Writes the group in one transaction, falling back to one per key.
     private func put(
         _ group: [Change],

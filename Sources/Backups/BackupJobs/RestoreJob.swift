@@ -131,6 +131,7 @@ package struct RestoreJob: Sendable {
         let traits = try await tools.traits(of: path)
         try await checkEngine(canServe: traits, prepared)
         prepared.users = traits.users
+        prepared.leases = traits.leases
         if source.predatesTimeline { prepared.users?.authRevision = 0 }
         prepared.snapshot = "restore/\(name)"
     }

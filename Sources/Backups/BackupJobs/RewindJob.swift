@@ -86,8 +86,11 @@ package struct RewindJob {
         }
         try note("writing the keys of \(past.name)", &status)
         let outcome = try await keys.apply { _ in }
+        let leases = try await keys.handleLeases(
+            order.restore.revokesLeases == true ? .revoke : .keep
+        )
         status.phase = .done
-        try note("\(outcome)", &status)
+        try note(leases.map { "\(outcome); \($0)" } ?? "\(outcome)", &status)
     }
 
     private func compare(with past: PastSnapshot) async throws(OperatorError) -> PrefixRestore {

@@ -188,7 +188,7 @@ extension MemberAgent {
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
-            try await volumes.promote(point, of: member, in: record)
+            result.leases = try await volumes.promote(point, of: member, in: record)
         case .installStandby(let point, let sha256, let record):
             try checkIsSeed(member, in: record)
             try checkReceived(is: sha256)

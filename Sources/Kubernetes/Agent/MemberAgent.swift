@@ -133,6 +133,7 @@ package final class MemberAgent: Sendable {
         var report = AgentReport(cursor: cursor, volume: observed)
         report.buildsSeedsTogether = true
         report.canLeaveService = true
+        report.revokesLeases = true
         let now = clocks.monotonicNow()
         if case .running(let id, let since) = process.state {
             report.processID = id

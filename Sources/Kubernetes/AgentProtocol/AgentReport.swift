@@ -57,6 +57,8 @@ package struct AgentReport: Sendable, Codable {
     package var buildsSeedsTogether: Bool?
     /// Nil if the agent is too old for `Order.leaveService`.
     package var canLeaveService: Bool?
+    /// Nil if the agent is too old to build a seed without leases.
+    package var revokesLeases: Bool?
 
     package init(cursor: Cursor, volume: VolumeObservation) {
         self.cursor = cursor

@@ -106,6 +106,8 @@ package struct OrderResult: Sendable, Codable {
     package var size: Int64?
     package var job: WorkReport.Job?
     package var standby: StandbyPoint?
+    /// The number of leases that a promoted standby's data had.
+    package var leases: Int64?
 
     package init() {}
 

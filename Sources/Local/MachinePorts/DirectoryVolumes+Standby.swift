@@ -149,7 +149,7 @@ extension DirectoryVolumes {
         _ point: StandbyPoint,
         of name: String,
         in record: ClusterRecord
-    ) async throws(OperatorError) {
+    ) async throws(OperatorError) -> Int64? {
         let (cluster, path) = (record.withCopies.members, standbyPath(of: name))
         guard let member = cluster.first(where: { $0.name == name }),
             let found = try self.point(at: path), found.backup == point.backup,
@@ -158,13 +158,17 @@ extension DirectoryVolumes {
             throw OperatorError(.state, "the standby's data has been replaced or lost", at: path)
         }
         if member.launch?.isEmbedded == false { try checkSpace(forCopies: 1, of: path) }
-        let staged = Recovery.Salvaged(
+        var staged = Recovery.Salvaged(
             snapshot: String(path.dropFirst(directory.path.count + 1)) + "/store",
             hasHash: true,
             revision: point.revision,
             bump: record.promotionBump(from: point)
         )
+        staged.revokesLeases = record.origin?.revokesLeases
+        // The count is only for the status, and must not prevent a promotion.
+        let leases = try? await tools.traits(of: path + "/store").leases
         try await seed([member], of: cluster, from: staged, token: record.token, in: record)
         try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }
+        return leases
     }
 }

@@ -25,12 +25,15 @@ enum HashCommand {
         let view = try StorePath.view(of: call)
         defer { view.close() }
         let revision = Int64(call.flags.value("rev")) ?? 0
+        // Leases have no history, so there is no count for an earlier revision.
+        let leases = call.format == .json ? [try InspectCommand.leaseCount(in: view)] : []
         let keyspace: Keyspace
         do throws(KeyspaceError) {
             // An index of all keys may take more memory than there is.
             if revision == 0 {
                 let rows = try SettledRows(of: view)
-                StandardStream.output.write(rows.hash.row(keys: rows.keyCount).text(call.format))
+                let values = rows.hash.row(keys: rows.keyCount).values + leases
+                StandardStream.output.write(OutputRow(values: values).text(call.format))
                 return .stopped
             }
             keyspace = try Keyspace(backend: ReadOnlyBackend(view))

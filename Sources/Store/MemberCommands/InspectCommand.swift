@@ -21,7 +21,10 @@ enum InspectCommand {
             OutputRow.Value("authentication", "authentication", text: authState),
             OutputRow.Value("storage version", "storageVersion", text: versionText),
         ]
-        if call.format == .json { values += try InspectCommand.users(in: view) }
+        if call.format == .json {
+            values += try InspectCommand.users(in: view)
+            values.append(try InspectCommand.leaseCount(in: view))
+        }
         StandardStream.output.write(OutputRow(values: values).text(call.format))
         return .stopped
     }
@@ -51,6 +54,19 @@ enum InspectCommand {
             OutputRow.Value("auth revision", "authRevision", Int64(clamping: auth.revision)),
             OutputRow.Value("declared users", "declaredUsers", text: names.joined(separator: ",")),
         ]
+    }
+
+    static func leaseCount(in view: any BackendView) throws(Fatal) -> OutputRow.Value {
+        var count: Int64 = 0
+        do throws(BackendError) {
+            try view.scan(.lease, from: []) { _, _ in
+                count += 1
+                return true
+            }
+        } catch {
+            throw .backend(error)
+        }
+        return OutputRow.Value("leases", "leases", count)
     }
 
     /// Empty if the bucket has no such key.

@@ -19,6 +19,12 @@ enum PastCommand {
             """,
         flags: [
             Flag("revision", .unsigned, "0", "Last revision to include; 0 means the latest."),
+            Flag(
+                "revoke-leases-at",
+                .unsigned,
+                "0",
+                "First delete FILE's leases and their keys, and raise its revision to this one."
+            ),
             Flag("output", .text, "", "Snapshot file to create; it must not exist."),
             Command.writeOut,
         ],
@@ -34,18 +40,17 @@ enum PastCommand {
                 remedy: "see etcd-member snapshot at --help"
             )
         }
-        guard let asked = Int64(call.flags.value("revision")) else {
-            throw Fatal(
-                .configuration,
-                "--revision=\(call.flags.value("revision")) is too large",
-                remedy: "use a value below 2^63"
-            )
-        }
+        let asked = try revision("revision", of: call)
+        let raised = try revision("revoke-leases-at", of: call)
         let file = try call.open(call.operand)
         defer { file.close() }
         try refuseDamaged(file)
-        let base = try SnapshotCommands.damaged { () throws(SnapshotError) in
+        let saved = try SnapshotCommands.damaged { () throws(SnapshotError) in
             try SnapshotView(of: file)
+        }
+        let base = try inBackend { () throws(BackendError) -> any BackendView in
+            if raised == 0 { return saved }
+            return try RevokedView(of: saved, raisedTo: raised)
         }
         let deltas = DeltaFiles(paths: try paths(of: call))
         let past = PastView(of: base, deltas.each(on: call.disk), at: asked == 0 ? .max : asked)
@@ -57,6 +62,17 @@ enum PastCommand {
         }
         StandardStream.output.write(status.row.text(call.format))
         return .stopped
+    }
+
+    private static func revision(_ flag: String, of call: Command.Call) throws(Fatal) -> Int64 {
+        guard let revision = Int64(call.flags.value(flag)) else {
+            throw Fatal(
+                .configuration,
+                "--\(flag)=\(call.flags.value(flag)) is too large",
+                remedy: "use a value below 2^63"
+            )
+        }
+        return revision
     }
 
     /// What is made of it, or read from it, would pass for whole.

@@ -74,6 +74,14 @@ struct Restore {
                 remedy: "set both flags or neither"
             )
         }
+        rewriting.revokesLeases = flags.isOn("revoke-leases")
+        guard amount > 1 || !rewriting.revokesLeases else {
+            throw Fatal(
+                .configuration,
+                "--revoke-leases requires a --bump-revision of at least 2",
+                remedy: "add --bump-revision 1000000000 --mark-compacted"
+            )
+        }
         rewriting.clearsAuth = flags.isOn("clear-auth")
         rewriting.deletedUsers = flags.value("delete-users").split(separator: ",").map(String.init)
         if rewriting.deletedUsers.contains(AuthStore.root) {

@@ -90,6 +90,12 @@ enum SnapshotCommands {
             "Mark all revisions up to the bumped one as compacted, which cancels old watches."
         ),
         Flag(
+            "revoke-leases",
+            .boolean,
+            "false",
+            "Delete all leases and their keys. Requires --bump-revision."
+        ),
+        Flag(
             "disable-auth",
             .boolean,
             "false",

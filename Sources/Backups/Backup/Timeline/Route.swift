@@ -16,10 +16,12 @@ package struct Route: Hashable, Sendable {
         package let start: Int64
         package let segments: [DeltaObject]
         package let revision: Int64
+        /// The timeline began without the leases of that data.
+        package let revokesLeases: Bool
     }
 
     package var start: Start
-    /// Each has at least one change.
+    /// Each has at least one change, or revokes leases.
     package var legs: [Leg] = []
 }
 
@@ -60,9 +62,10 @@ extension BackupSeries.Contents {
     private func leg(after origin: TimelineOrigin, upTo limit: Int64) -> Route.Leg? {
         let start = origin.firstRevision
         let segments = deltas(of: origin.timeline.description, after: start, upTo: limit)
-        return segments.last.map {
-            Route.Leg(start: start, segments: segments, revision: min($0.last, limit))
-        }
+        let revokes = origin.revokesLeases == true && limit >= start
+        if segments.isEmpty, !revokes { return nil }
+        let end = segments.last.map { min($0.last, limit) } ?? start
+        return Route.Leg(start: start, segments: segments, revision: end, revokesLeases: revokes)
     }
 
     private func route(to point: TimelineOrigin.Parent, depth: Int) -> Route? {

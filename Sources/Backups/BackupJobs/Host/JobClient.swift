@@ -3,6 +3,7 @@ package import Controller
 package import EtcdAdmin
 import EtcdClient
 package import EtcdProto
+import FoundationEssentials
 import NIOCore
 
 /// A cluster's members, as backup jobs reach them.
@@ -33,6 +34,14 @@ package protocol JobClient: Sendable {
     func txn(_ request: TxnRequest) async throws(MemberError) -> TxnResponse
 
     func timeToLive(of lease: Int64) async throws(MemberError) -> LeaseTimeToLiveResponse
+
+    func leases() async throws(MemberError) -> [Int64]
+
+    /// Empty if the lease has ended.
+    func keys(of lease: Int64) async throws(MemberError) -> [[UInt8]]
+
+    /// Succeeds if the lease has ended already.
+    func revoke(_ lease: Int64) async throws(MemberError)
 
     /// How often users and roles have changed; 0 before etcd 3.5. Nil without a response.
     func authRevision() async -> UInt64?
@@ -95,6 +104,31 @@ private struct Connection: JobClient {
         do throws(EtcdClientError) {
             return try await client.leaseTimeToLive(lease)
         } catch {
+            throw MemberError(.unclear, error.description)
+        }
+    }
+
+    func leases() async throws(MemberError) -> [Int64] {
+        do throws(EtcdClientError) {
+            return try await client.leaseLeases().leases.map(\.id)
+        } catch {
+            throw MemberError(.unclear, error.description)
+        }
+    }
+
+    func keys(of lease: Int64) async throws(MemberError) -> [[UInt8]] {
+        do throws(EtcdClientError) {
+            return try await client.leaseTimeToLive(lease, keys: true).keys.map { Array($0) }
+        } catch {
+            throw MemberError(.unclear, error.description)
+        }
+    }
+
+    func revoke(_ lease: Int64) async throws(MemberError) {
+        do throws(EtcdClientError) {
+            _ = try await client.leaseRevoke(lease)
+        } catch {
+            if error.description.contains("lease not found") { return }
             throw MemberError(.unclear, error.description)
         }
     }

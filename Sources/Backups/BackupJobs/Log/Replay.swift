@@ -31,6 +31,12 @@ struct Replay {
                 let what = "a timeline began at revision \(leg.start) with data of \(reached)"
                 throw OperatorError(.damaged, what, at: series.place)
             }
+            if leg.revokesLeases {
+                tell("revoking the leases from before revision \(leg.start)")
+                try await revokeLeases(raisingTo: leg.start)
+                reached = leg.start
+            }
+            if leg.segments.isEmpty { continue }
             // A segment without changes stands for the revisions that the restore skipped.
             var jump = Delta()
             (jump.first, jump.last) = (reached + 1, leg.start)
@@ -73,6 +79,21 @@ struct Replay {
         }
         tell("replaying the delta log to revision \(revision)")
         try await snapshots.rewind(path, folder, to: revision, as: work + "/past.db")
+        try replaceSnapshot()
+    }
+
+    private func revokeLeases(raisingTo revision: Int64) async throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            try disk.removeAll(work)
+            try disk.createDirectory(work)
+            let size = try disk.status(path)?.size ?? 0
+            try disk.checkRoom(for: size, to: "rewrite the snapshot in", work)
+        }
+        try await snapshots.revokeLeases(in: path, raisingTo: revision, as: work + "/past.db")
+        try replaceSnapshot()
+    }
+
+    private func replaceSnapshot() throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try disk.rename(work + "/past.db", to: path)
             try disk.removeAll(work)

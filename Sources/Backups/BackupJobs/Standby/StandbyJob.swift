@@ -231,7 +231,8 @@ package struct StandbyJob: Sendable {
             )
             // The restore has changed the count, so the timeline's first backup is loaded too.
             (point.revision, point.authRevision, point.isDetached) = (past.revision, nil, false)
-            point.time = (past.legs.last?.segments ?? past.target?.deltas)?.last?.time ?? point.time
+            let last = past.legs.flatMap(\.segments).last ?? past.target?.deltas.last
+            point.time = last?.time ?? point.time
         }
         prepared.standby?.point = point
     }

@@ -194,6 +194,7 @@ extension RestoreOptions {
         if let fromUrl { words.append("--from-url=\(fromUrl)") }
         if let onlyPrefix { words.append("--only-prefix=\(onlyPrefix)") }
         if let id { words.append("--id=\(id)") }
+        if revokeLeases { words.append("--revoke-leases") }
         if undo { words.append("--undo") }
         if allowOldUsers { words.append("--allow-old-users") }
         return words

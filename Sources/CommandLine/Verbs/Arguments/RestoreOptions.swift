@@ -44,6 +44,14 @@ package struct RestoreOptions: ParsableArguments {
     )
     package var onlyPrefix: String?
 
+    @Flag(
+        help: """
+            With --only-prefix, then revoke the leases whose keys all have the prefix. That \
+            deletes those keys, and their holders lose their locks.
+            """
+    )
+    package var revokeLeases = false
+
     @Flag(help: "Restore the data that the last restore replaced.")
     package var undo = false
 
@@ -81,6 +89,11 @@ package struct RestoreOptions: ParsableArguments {
             }
         }
         if let onlyPrefix { try validate(onlyPrefix) }
+        if revokeLeases, onlyPrefix == nil {
+            throw ValidationError(
+                "--revoke-leases requires --only-prefix; other restores follow spec.healing.leases"
+            )
+        }
         guard fromFile != "" else { throw ValidationError("--from-file must not be empty") }
         let sources = [fromFile != nil, fromUrl != nil, undo, to != "latest"].count { $0 }
         guard sources > 1 else { return }

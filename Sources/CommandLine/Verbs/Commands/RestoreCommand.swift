@@ -19,7 +19,7 @@ package struct RestoreCommand<Target: RestoreTarget>: AsyncParsableCommand {
             The operator builds new members from the source while the cluster keeps serving. It \
             then stops the old members, starts the new ones with a new cluster ID, and saves the \
             old data. The revision is raised above any that clients have seen. --undo restores \
-            the saved data.
+            the saved data. spec.healing.leases decides whether leases and their keys are deleted.
 
             [local]
             Edits the cluster's spec file. If no operator is running, the restore begins when one \

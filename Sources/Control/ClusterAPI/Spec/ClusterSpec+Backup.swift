@@ -42,6 +42,8 @@ extension ClusterSpec {
         package var revision: Int64?
         /// True: users and roles may be those of an earlier time than the rest.
         package var allowsOldUsers: Bool?
+        /// For the rewind of a user's keys. A cluster's restore follows `Healing.leases`.
+        package var revokesLeases: Bool?
 
         package init() {}
     }

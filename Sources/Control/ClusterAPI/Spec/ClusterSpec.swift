@@ -168,8 +168,16 @@ package struct ClusterSpec: Hashable, Sendable {
         package var quorumLoss = QuorumLoss()
         /// The same for the data of all members, in whose place the newest backup is put.
         package var dataLoss = QuorumLoss()
+        /// Nil for the default that the cluster was created with.
+        package var leases: LeasePolicy?
 
         package init() {}
+    }
+
+    /// What a restore, recovery or promotion does with the leases in its data.
+    package enum LeasePolicy: String, CaseIterable, Hashable, Sendable, Codable {
+        case revoke = "Revoke"
+        case keep = "Keep"
     }
 
     /// What happens when the data of a majority is lost for good.

@@ -297,6 +297,14 @@ extension EtcdCluster {
                 + "Kubernetes only."
         ).absentByDefault,
         .choice(
+            "spec.healing.leases",
+            optional: \.spec.healing.leases,
+            "What a restore, recovery or promotion does with leases. Revoke deletes them and their "
+                + "keys, so that lock holders learn that history changed. Keep restarts them. "
+                + "Defaults to Revoke, but to Keep for a cluster that was created before this "
+                + "field existed, or with a spec.image other than the operator's."
+        ),
+        .choice(
             "spec.healing.quorumLoss.policy",
             \.spec.healing.quorumLoss.policy,
             "Recovery policy. Automatic rebuilds the cluster from the most up-to-date surviving "

@@ -240,6 +240,8 @@ package struct RestoreStatus: Hashable, Sendable, Codable {
     package var revision: Int64?
     /// When that was taken: users, roles and passwords are what they were then.
     package var authAsOf: Timestamp?
+    /// Nil if the leases were kept, or not counted.
+    package var revokedLeases: Int64?
     /// How long it took until the cluster served again.
     package var seconds: Int64?
 

@@ -15,6 +15,8 @@ package struct DataLossStatus: Hashable, Sendable, Codable {
     package var recoveredTime: Timestamp?
     /// From `recoveredTime` to `highestRevisionTime`; nil unless both are known.
     package var seconds: Int64?
+    /// Nil if the leases were kept, or not counted.
+    package var revokedLeases: Int64?
 
     package init(
         incarnation: Int,
@@ -45,6 +47,7 @@ package struct DataLossStatus: Hashable, Sendable, Codable {
         if let recoveredTime {
             text += ", complete up to \(Timestamp(seconds: recoveredTime.seconds))"
         }
+        if let revokedLeases, revokedLeases > 0 { text += "; leases revoked: \(revokedLeases)" }
         guard lostRevisions > 0 else {
             return "\(text); no higher revision was observed, but any later writes are lost"
         }
@@ -67,6 +70,7 @@ extension DataLossStatus {
         .time("highestRevisionTime", "Time at which the highest revision was observed."),
         .integer("recoveredRevision", "Revision that was recovered, before it was bumped."),
         .time("recoveredTime", "The recovered data has every write before this time."),
+        .integer("revokedLeases", "Number of leases that were revoked. Unset if they were kept."),
         .integer("seconds", "Seconds from recoveredTime to highestRevisionTime."),
     ]
 }

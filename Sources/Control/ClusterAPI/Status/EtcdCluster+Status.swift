@@ -212,6 +212,7 @@ extension EtcdCluster {
         .time("time", "Time at which the restore entered this phase."),
         .integer("revision", "Revision that was restored, before the revision was bumped."),
         .time("authAsOf", "Point in time that the restored users, roles and passwords date from."),
+        .integer("revokedLeases", "Number of leases that were revoked. Unset if they were kept."),
         .integer("seconds", "Seconds until the cluster was available again."),
     ]
 

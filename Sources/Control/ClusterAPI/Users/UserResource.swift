@@ -19,7 +19,7 @@ package struct UserResource: Resource {
         package var secretLabels: [String: String] = [:]
         package var secretAnnotations: [String: String] = [:]
         package var softLimit: Quantity?
-        /// Only its ID, backup, time and revision are ever set.
+        /// Only its ID, backup, time, revision and `revokesLeases` are ever set.
         package var restore: ClusterSpec.Restore?
 
         /// The permissions whose keys count as the user's own.
@@ -94,7 +94,7 @@ extension UserResource {
                 "spec.restore",
                 isAlternative: true,
                 "Rewinds the keys that the user may write, once for each id, after a backup. Other "
-                    + "keys, and keys with a lease, stay as they are."
+                    + "keys stay as they are, and by default so do keys with a lease."
             ),
             FieldGroup("spec.restore.from", isAlternative: true, "The backup to go back to."),
             FieldGroup(
@@ -198,6 +198,12 @@ extension UserResource {
             optional: \.spec.restore[or: .init()].id.orNil,
             .label(maxLength: 63),
             "Name of this rewind. An id that the EtcdUser was created with never runs."
+        ),
+        .boolean(
+            "spec.restore.revokeLeases",
+            optional: \.spec.restore[or: .init()].revokesLeases,
+            "If true, the rewind then revokes the leases of the user's keys, which deletes those "
+                + "keys. A lease that also has a key that the user may not write is kept."
         ),
         .text(
             "spec.restore.from.backup",

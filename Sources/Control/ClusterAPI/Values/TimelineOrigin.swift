@@ -86,6 +86,8 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
     package var dataRevision: Int64 = 0
     /// The revision that its first member started at. The delta log continues from here.
     package var firstRevision: Int64 = 0
+    /// True if it began without the leases of that data, and without their keys.
+    package var revokesLeases: Bool?
     /// The timelines of other clusters that this cluster's data has come from.
     package var ancestors: [TimelineID] = []
     /// The timelines of other clusters whose place this cluster has taken.

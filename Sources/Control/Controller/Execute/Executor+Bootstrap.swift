@@ -42,6 +42,9 @@ extension Executor {
             slots: slots,
             source: source
         )
+        if planned == nil || planned?.defaultLeases != nil {
+            record.chooseDefaultLeases(operatorImage: programs.embeddedPath)
+        }
         if let planned {
             record.want(planned.desired)
             record.sourceFolder = planned.sourceFolder

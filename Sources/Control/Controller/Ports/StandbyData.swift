@@ -15,9 +15,10 @@ package protocol StandbyData: Sendable {
 
     /// Turns a member's data into its data directory in the cluster `record.withCopies`, as
     /// `SeedBuilder.seed` does with a snapshot. Throws unless it is at `point`.
+    /// Returns the number of leases that the data had; nil if unknown.
     func promote(
         _ point: StandbyPoint,
         of member: String,
         in record: ClusterRecord
-    ) async throws(OperatorError)
+    ) async throws(OperatorError) -> Int64?
 }

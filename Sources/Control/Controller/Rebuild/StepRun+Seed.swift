@@ -27,6 +27,7 @@ extension StepRun {
             var snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
             let outdated = seen.outdatedUsers(in: restore)
             if !outdated.isEmpty { snapshot.deletedUsers = outdated }
+            if record.revokesLeases { snapshot.revokesLeases = true }
             let accounts = try await saveRootUsers()
             try await build(seeds, from: snapshot, token: token)
             let revision = snapshot.revision + snapshot.bump
@@ -108,6 +109,7 @@ extension StepRun {
         }
         let outdated = record.recovery?.restore.map(seen.outdatedUsers) ?? []
         if !outdated.isEmpty { snapshot.deletedUsers = outdated }
+        if record.revokesLeases { snapshot.revokesLeases = true }
         try await saveRootUsers()
         guard try await clear(seeds) else {
             return .notYet("a process from the previous attempt has not exited yet")

@@ -90,7 +90,8 @@ extension StepRun {
     }
 
     /// The first member comes last, so that its data directory proves that all have theirs.
-    private func promoteData(at point: StandbyPoint) async throws(OperatorError) {
+    /// Returns the number of leases that the data had.
+    private func promoteData(at point: StandbyPoint) async throws(OperatorError) -> Int64? {
         let (data, record) = (executor.standbyData, record)
         // They are used up, whatever happens.
         memory.forgetCopies()
@@ -104,7 +105,7 @@ extension StepRun {
             throw error
         }
         do throws(OperatorError) {
-            try await data.promote(point, of: record.members[0].name, in: record)
+            return try await data.promote(point, of: record.members[0].name, in: record)
         } catch {
             memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error
@@ -133,7 +134,8 @@ extension StepRun {
                 memory.recordStandbyFailure(error, at: clocks.wallNow())
                 throw error
             }
-            try await promoteData(at: point)
+            let leases = try await promoteData(at: point)
+            next.noteRevoked(leases: leases)
         }
         try await changeMembers { promoted in
             promoted = next

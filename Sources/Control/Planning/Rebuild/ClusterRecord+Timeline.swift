@@ -42,6 +42,8 @@ extension ClusterRecord {
         }
         origin.replaces += predecessorTimelines
         add(origin)
+        let isRestore = recovery?.restore != nil
+        noteRevoked(leases: isRestore ? recovery?.restore?.leases : recovery?.salvaged?.leases)
     }
 
     mutating func beginTimeline(promoting point: StandbyPoint, at now: Timestamp) {
@@ -68,6 +70,7 @@ extension ClusterRecord {
 
     private func newOrigin(_ cause: TimelineOrigin.Cause, at now: Timestamp) -> TimelineOrigin {
         var origin = TimelineOrigin(timeline, cause, began: now)
+        if cause != .empty, revokesLeases { origin.revokesLeases = true }
         origin.ancestors = origins?.last?.ancestors ?? []
         origin.replaces = origins?.last?.replaces ?? []
         origin.restores = (restores ?? []).map(\.id).filter { RestoreOrigin(id: $0) == .requested }

@@ -89,6 +89,8 @@ package struct ClusterRecord: Hashable, Sendable {
     /// See `ScheduleSpread`. Nil for a cluster from before this field, which keeps exact times, and
     /// outside Kubernetes, where `Fleet` limits how many jobs run at once.
     package var scheduleOffset: Int64?
+    /// The default of `spec.healing.leases`. Nil for a cluster from before that field.
+    package var defaultLeases: ClusterSpec.LeasePolicy?
     /// The last accepted resource, complete with its defaults.
     @Shared package var accepted: EtcdCluster
     /// The resource that the members were configured from, apart from changes by a rollout in
@@ -315,7 +317,7 @@ extension ClusterRecord: Codable {
         case phase, isStandby, recovery, reservedSeed
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
-        case formerRestarts, unusedSeeds, vacatedPorts
+        case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers
         case unmanagedVoters = "strangers"
@@ -362,6 +364,7 @@ extension ClusterRecord: Codable {
         objectDefaults = try fields.optional(.objectDefaults)
         formerRestarts = try fields.optional(.formerRestarts)
         scheduleOffset = try fields.optional(.scheduleOffset)
+        defaultLeases = try fields.optional(.defaultLeases)
         source = try fields.required(.source)
         sourceFolder = try fields.optional(.sourceFolder)
         accepted = try fields.required(.accepted)
@@ -407,6 +410,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(objectDefaults, forKey: .objectDefaults)
         try fields.encodeIfPresent(formerRestarts, forKey: .formerRestarts)
         try fields.encodeIfPresent(scheduleOffset, forKey: .scheduleOffset)
+        try fields.encodeIfPresent(defaultLeases, forKey: .defaultLeases)
         try fields.encode(accepted, forKey: .accepted)
         try fields.encode(applied, forKey: .applied)
         try fields.encodeIfPresent(retiringTLS, forKey: .retiringTLS)

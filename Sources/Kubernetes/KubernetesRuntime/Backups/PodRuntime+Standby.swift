@@ -1,4 +1,5 @@
 import AgentProtocol
+import ClusterAPI
 package import Controller
 package import Planning
 import Synchronization
@@ -31,16 +32,19 @@ extension PodRuntime {
         _ point: StandbyPoint,
         of member: String,
         in record: ClusterRecord
-    ) async throws(OperatorError) {
+    ) async throws(OperatorError) -> Int64? {
         // An older agent would build a cluster of one.
         for each in record.reservedSeed == nil ? [] : record.withCopies.members
         where agents[each.name].evidence.report?.buildsSeedsTogether != true {
             throw OperatorError(.refused, "the agent of \(each.name) is unreachable or too old")
         }
+        if record.origin?.revokesLeases == true {
+            try checkCanRevokeLeases(record.withCopies.members)
+        }
         let rootUsers = identity.withLock { $0.rootUsers }
-        try await send(
+        return try await send(
             .promoteStandby(point: point, record: record, rootUsers: rootUsers),
             to: member
-        )
+        ).leases
     }
 }

@@ -66,6 +66,7 @@ extension PodRuntime {
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
+        if snapshot.revokesLeases == true { try checkCanRevokeLeases(members) }
         let targets = members.map { SnapshotHolder.member($0.name) }
         let digest: String
         if let restore = record.recovery?.restore {
@@ -101,6 +102,21 @@ extension PodRuntime {
                     "the agent of \(member.name) ignored the other members"
                 )
             }
+        }
+    }
+
+    /// An older agent would ignore the request, and keep the leases.
+    func checkCanRevokeLeases(_ seeds: [ClusterRecord.Member]) throws(OperatorError) {
+        for seed in seeds {
+            guard let report = agents[seed.name].evidence.report else {
+                throw OperatorError(.control, "the agent of \(seed.name) is unreachable")
+            }
+            if report.revokesLeases == true { continue }
+            throw OperatorError(
+                .refused,
+                "the image of \(seed.name) is too old to revoke leases",
+                remedy: "set spec.healing.leases to Keep until the members are updated"
+            )
         }
     }
 

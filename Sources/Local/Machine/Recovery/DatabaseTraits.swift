@@ -11,6 +11,8 @@ package struct DatabaseTraits: Hashable, Sendable {
 
     /// Nil if `etcd-member` is too old to say.
     package var users: SnapshotUsers?
+    /// The number of leases; nil if `etcd-member` is too old to say.
+    package var leases: Int64?
 
     package init(isAuthEnabled: Bool = false, storageVersion: EtcdVersion? = nil) {
         self.isAuthEnabled = isAuthEnabled
@@ -74,6 +76,7 @@ extension DatabaseTraits {
         let storageVersion: String
         let authRevision: UInt64?
         let declaredUsers: String?
+        let leases: Int64?
     }
 
     /// Reads a snapshot file with the `etcd-member` beside this binary.
@@ -98,6 +101,7 @@ extension DatabaseTraits {
             isAuthEnabled: output.authentication == "enabled",
             storageVersion: EtcdVersion(output.storageVersion)
         )
+        traits.leases = output.leases
         if let revision = output.authRevision, let names = output.declaredUsers {
             let declared = names.split(separator: ",").map(String.init)
             traits.users = SnapshotUsers(declared: declared, authRevision: revision)

@@ -18,6 +18,15 @@ package struct MemberTools: RecoveryTools {
     }
 
     package func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+        var salvaged = try await takeSnapshot(of: copy)
+        // The count is only for the status, and must not prevent a recovery.
+        salvaged.leases = try? await traits(of: salvaged.snapshot).leases
+        return salvaged
+    }
+
+    private func takeSnapshot(of copy: SurvivorCopy) async throws(OperatorError)
+        -> Recovery.Salvaged
+    {
         if let etcd = copy.etcd { return try await force(etcd, copy) }
         let snapshot = copy.folder + "/salvaged.db"
         let output = try await runner.run(
@@ -142,6 +151,7 @@ package struct MemberTools: RecoveryTools {
         if member.salvaged.bump > 0 {
             arguments += ["--bump-revision", "\(member.salvaged.bump)", "--mark-compacted"]
         }
+        if member.salvaged.revokesLeases == true { arguments.append("--revoke-leases") }
         if member.disablesAuth { arguments.append("--disable-auth") }
         if let file = member.rootUsersFile { arguments += ["--set-root-users", file] }
         if let names = member.salvaged.deletedUsers {

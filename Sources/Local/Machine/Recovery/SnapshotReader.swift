@@ -10,6 +10,8 @@ package struct SnapshotFacts: Decodable, Sendable {
     package let compactRevision: Int64
     /// The number of keys at `hashRevision`.
     package let keys: Int64
+    /// The number of leases; nil if `etcd-member` is too old to say.
+    package var leases: Int64?
 
     package init(hash: UInt32, hashRevision: Int64, compactRevision: Int64, keys: Int64 = 0) {
         self.hash = hash
@@ -57,6 +59,13 @@ package protocol SnapshotTools: Sendable {
         as output: String
     ) async throws(OperatorError)
 
+    /// Writes the snapshot as a rebuild that revokes leases leaves it, at its first revision.
+    func revokeLeases(
+        in base: String,
+        raisingTo revision: Int64,
+        as output: String
+    ) async throws(OperatorError)
+
     /// Returns a file that lists the keys that differ between two snapshots, one per line.
     func difference(
         _ old: String,
@@ -85,6 +94,17 @@ package struct SnapshotReader: SnapshotTools {
     ) async throws(OperatorError) {
         let arguments =
             ["snapshot", "at", base, deltas, "--revision", "\(revision)", "--output", output]
+        _ = try await runner.run(program, arguments, log: output + ".log")
+    }
+
+    package func revokeLeases(
+        in base: String,
+        raisingTo revision: Int64,
+        as output: String
+    ) async throws(OperatorError) {
+        let arguments = [
+            "snapshot", "at", base, "--revoke-leases-at=\(revision)", "--output", output,
+        ]
         _ = try await runner.run(program, arguments, log: output + ".log")
     }
 

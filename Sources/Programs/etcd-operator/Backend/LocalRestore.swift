@@ -266,6 +266,9 @@ private struct RestoreRun {
                 lines.append(layout.pair("Revision", content))
             }
         }
+        if let record = try directory.record() {
+            lines.append(layout.pair("Leases", leases(found, facts, revokes: record.revokesLeases)))
+        }
         var steps = [
             "fetch and verify the backup, and build new members from it, while the cluster serves",
             "stop all members and keep their current data for --undo",
@@ -301,6 +304,17 @@ private struct RestoreRun {
         return lines
     }
 
+    private func leases(_ found: PastSnapshot?, _ facts: SnapshotFacts?, revokes: Bool) -> String {
+        var count = "all"
+        if let known = found?.backup.leases ?? facts?.leases {
+            // The exact number would take a download and a replay.
+            let isReplayed = found?.target != nil || found?.legs.isEmpty == false
+            count = isReplayed ? "all (\(known) in the full backup)" : "\(known)"
+        }
+        if revokes { return "\(count) will be revoked, and their keys deleted" }
+        return "\(count) will be kept; stop their holders first, or set spec.healing.leases: Revoke"
+    }
+
     /// Writes keys anew, to the cluster as it serves.
     private func restoreKeys(_ prefix: String) async throws {
         let name = file.namespace.name(try ResourceKind.name(in: file.words))
@@ -334,6 +348,10 @@ private struct RestoreRun {
             let outcome = try await keys.apply { line.show($0) }
             line.end()
             Terminal.standardOutput.write("\(outcome)\n")
+            lastWord.withLock { $0 = "interrupted: the keys are restored; restart their clients" }
+            if let leases = try await keys.handleLeases(options.revokeLeases ? .revoke : .keep) {
+                Terminal.standardError.write("note: \(leases)\n")
+            }
             return
         }
         line.end()
@@ -342,6 +360,9 @@ private struct RestoreRun {
             guard Terminal.standardOutput.write("\(change)\n") else {
                 throw CommandFailure(.failed, "cannot write to standard output")
             }
+        }
+        if let leases = try await keys.handleLeases(options.revokeLeases ? .plan : .keep) {
+            Terminal.standardError.write("note: \(leases)\n")
         }
     }
 }

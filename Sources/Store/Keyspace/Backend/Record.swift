@@ -54,6 +54,9 @@ package struct Record: Sendable, Hashable {
         return message
     }
 
+    /// The value of the row that deletes a key.
+    package static func tombstone(of key: [UInt8]) -> [UInt8] { encode(key: key) }
+
     /// The bytes of a record. A tombstone's holds only the key.
     static func encode(
         key: some Collection<UInt8>,

@@ -14,6 +14,8 @@ extension Startup {
         /// Whether all revisions up to the raised one count as compacted, so that clients that
         /// still watch from there learn of it.
         package var marksCompacted = false
+        /// Deletes all leases and their keys. Requires a `bumpRevision` of at least 2.
+        package var revokesLeases = false
         /// Whether everybody is let in, whoever was before. Users and roles stay.
         package var disablesAuth = false
         /// Deletes all users and roles, and disables authentication.
@@ -39,7 +41,8 @@ extension Startup {
     /// All its first members are to be restored from the same file with the same arguments.
     ///
     /// Nothing of the former cluster's members, removed members, alarms and version stays. Leases
-    /// and users do. A crash before `createRestoredLog` leaves a directory to be thrown away.
+    /// and users do by default. A crash before `createRestoredLog` leaves a directory to be thrown
+    /// away.
     package static func restore(
         _ backend: any Backend,
         loaded summary: SnapshotSummary,
@@ -49,7 +52,11 @@ extension Startup {
         var batch = WriteBatch(number: 1)
         if rewriting.bumpRevision > 0 {
             let raised = try raise(summary, by: rewriting.bumpRevision)
-            batch.records = [WriteBatch.Record(key: raised, value: [])]
+            if rewriting.revokesLeases {
+                batch.records = try leaseTombstones(in: backend, before: raised.revision.main)
+                for row in try rows(of: .lease, in: backend) { batch.write(.lease, row.key, nil) }
+            }
+            batch.records.append(WriteBatch.Record(key: raised, value: []))
             if rewriting.marksCompacted {
                 let mark = RecordKey(Revision(main: raised.revision.main)).bytes
                 batch.write(.meta, MetaKey.scheduledCompaction, mark)
@@ -119,6 +126,19 @@ extension Startup {
             Revision(main: main, sub: summary.lastRow?.revision.sub ?? 0),
             isTombstone: summary.lastRow?.isTombstone ?? false
         )
+    }
+
+    private static func leaseTombstones(
+        in backend: any Backend,
+        before revision: Int64
+    ) throws(StartError) -> [WriteBatch.Record] {
+        do throws(BackendError) {
+            let view = try backend.openView()
+            defer { view.close() }
+            return try RevokedView.tombstones(in: view, before: revision)
+        } catch {
+            throw .backend(error)
+        }
     }
 
     private static func authWrites(

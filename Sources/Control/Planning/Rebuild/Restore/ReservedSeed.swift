@@ -59,10 +59,12 @@ package struct SeedRecipe: Hashable, Sendable {
     let token: String
     let isEmbedded: Bool?
     let auth: RestoredAuth
+    let revokesLeases: Bool
 
     package init(_ seeds: [ClusterRecord.Member], token: String, in record: ClusterRecord) {
         (names, peerURLs, disks) = (seeds.map(\.name), seeds.map(\.peerURL), seeds.map(\.disk))
         self.token = token
+        revokesLeases = record.revokesLeases
         (isEmbedded, auth) = (seeds[0].launch?.isEmbedded, record.restoredAuth(of: seeds[0]))
     }
 }

@@ -21,6 +21,8 @@ package struct RestoreRecord: Hashable, Sendable, Codable {
     package var served: Timestamp?
     /// The source that the spec requested; nil if it is no longer known.
     package var request: String?
+    /// Nil if the leases were kept, or not counted.
+    package var revokedLeases: Int64?
 
     package init(id: String, begun: Timestamp, source: String, revision: Int64) {
         self.id = id
@@ -67,6 +69,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     package var ancestors: [TimelineID]?
     /// Nil if an earlier release has fetched the snapshot.
     @Shared package var users: SnapshotUsers?
+    /// The number of leases in the snapshot; nil if unknown.
+    package var leases: Int64?
     /// Why the fetch failed; nil if it succeeded.
     package var failure: String?
     /// True if it failed for lack of space on the disk that it fetches to.
@@ -208,6 +212,7 @@ extension RestoreStatus {
             revision: restore.revision
         )
         authAsOf = restore.asOf
+        revokedLeases = restore.revokedLeases
         seconds = restore.took.map { ($0.milliseconds + 999) / 1000 }
     }
 }

@@ -101,6 +101,10 @@ package struct Recovery: Hashable, Sendable, Codable {
         package var at: Timestamp?
         /// The users that a seed's data must not have; nil if there are none.
         package var deletedUsers: [String]?
+        /// The number of leases in a survivor's snapshot; nil if unknown.
+        package var leases: Int64?
+        /// True if a seed's data must have neither leases nor their keys.
+        package var revokesLeases: Bool?
 
         package init(snapshot: String, hasHash: Bool, revision: Int64, bump: Int64) {
             self.snapshot = snapshot
