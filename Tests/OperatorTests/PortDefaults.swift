@@ -36,6 +36,11 @@ extension RecoveryTools {
 }
 
 extension SnapshotTools {
+    func revokeLeases(in base: String, raisingTo _: Int64, as _: String) async throws(OperatorError)
+    {
+        throw OperatorError(.refused, "these tools cannot revoke leases", at: base)
+    }
+
     func difference(
         _ old: String,
         _ new: String,

@@ -45,7 +45,7 @@ import Testing
         arguments: [
             ("dropsLastChange", "right data"), ("keepsPermissions", "right access"),
             ("opensRestoredData", "right access"), ("freezesStatus", "true status"),
-            ("restoresOldUsers", "right access"),
+            ("restoresOldUsers", "right access"), ("keepsLeases", "ended leases"),
         ] as [(String, String)]
     )
     func `an injected bug is found by its checker`(bug: String, checker: String) async throws {

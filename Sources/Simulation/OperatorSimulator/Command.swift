@@ -13,6 +13,8 @@ package enum Command: Hashable {
     /// Sets the revision from which a restored cluster continues.
     case begin(revision: Int64)
     case delete(key: String)
+    /// Ends every lease that has been granted so far.
+    case revokeLeases
     /// Replaces all users and roles.
     case auth(AuthState)
     /// Sets the cluster's minor version, and the one that it is being downgraded to.
@@ -21,7 +23,7 @@ package enum Command: Hashable {
     /// Whether a restore preserves this command.
     var isData: Bool {
         switch self {
-        case .put, .delete, .auth: true
+        case .put, .delete, .auth, .revokeLeases: true
         default: false
         }
     }
@@ -49,6 +51,7 @@ extension Command {
         case .remove(let id): "remove \(id)"
         case .begin(let revision): "begin \(revision)"
         case .delete(let key): "delete \(key)"
+        case .revokeLeases: "revoke"
         case .auth(let state):
             "auth " + String(decoding: JSON.encode(state, pretty: false), as: UTF8.self)
         case .version(let minor, let downgrade): "version \(minor) \(downgrade ?? 0)"
@@ -66,6 +69,7 @@ extension Command {
         case ("remove", 2): self = .remove(number(1))
         case ("begin", 2): self = .begin(revision: Int64(number(1)))
         case ("delete", 2): self = .delete(key: words[1])
+        case ("revoke", 1): self = .revokeLeases
         case ("auth", 2):
             guard let state = try? JSON.decode(AuthState.self, from: Array(words[1].utf8)) else {
                 fatalError("invalid users in a simulated log: \(words[1])")

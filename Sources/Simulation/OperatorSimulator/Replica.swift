@@ -14,6 +14,8 @@ package final class Replica {
         package var store: [String: String] = [:]
         package var revision: Int64 = 1
         var auth = AuthState()
+        /// The IDs of the live leases. Each put under a user's prefix stands for a new session.
+        var leases = 0..<0
         /// The minor version of the cluster, and the target of a downgrade.
         var version = 5
         var downgrade: Int?
@@ -33,10 +35,12 @@ package final class Replica {
             switch command {
             case .put(let key, let value):
                 store[key] = value
+                if key.hasPrefix("/") { leases = leases.lowerBound..<(leases.upperBound + 1) }
                 revision += 1
             case .delete(let key):
                 store[key] = nil
                 revision += 1
+            case .revokeLeases: leases = leases.upperBound..<leases.upperBound
             case .begin(let first): revision = first
             case .auth(let state): auth = state
             case .version(let minor, let target): (version, downgrade) = (minor, target)

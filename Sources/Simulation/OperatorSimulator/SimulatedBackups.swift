@@ -100,6 +100,7 @@ extension OperatorWorld {
         tools.restoredUsers = { [unowned self] clusterID, snapshot, member throws(OperatorError) in
             try site?.restore(snapshot, as: clusterID, member)
         }
+        tools.keepsLeases = site?.bug == .keepsLeases
         tools.builtOneOfSeveral = { [unowned self] seed throws(OperatorError) in try mayLose(seed) }
         return tools
     }

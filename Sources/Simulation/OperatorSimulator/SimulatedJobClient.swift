@@ -97,6 +97,15 @@ private struct SimulatedJobClient: JobClient {
         fatalError("simulated keys have no leases")
     }
 
+    /// Simulated leases have no keys, and so mean nothing to a rewind.
+    func leases() async throws(MemberError) -> [Int64] { [] }
+
+    func keys(of lease: Int64) async throws(MemberError) -> [[UInt8]] { [] }
+
+    func revoke(_ lease: Int64) async throws(MemberError) {
+        fatalError("a rewind revoked a lease without keys")
+    }
+
     func authRevision() async -> UInt64? { try? await current().story.auth.revision }
 
     func close() async {}

@@ -32,6 +32,18 @@ struct SimulatedSnapshotTools: SnapshotTools {
         }
     }
 
+    func revokeLeases(
+        in base: String,
+        raisingTo revision: Int64,
+        as output: String
+    ) async throws(OperatorError) {
+        let added: [Command] = [.revokeLeases, .begin(revision: revision)]
+        try run { () throws(DiskError) in
+            let commands = try read(base).commands
+            try disk.replace(output, with: SimulatedSnapshot(commands + added).streamed)
+        }
+    }
+
     private struct Change: Encodable {
         let change: String
         let key: Data

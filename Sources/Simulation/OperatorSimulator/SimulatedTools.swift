@@ -21,6 +21,9 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
             _ in nil
         }
 
+    /// The planted bug `SiteBug.keepsLeases`.
+    var keepsLeases = false
+
     /// Lets a fault strike a seed that is built beside others.
     package var builtOneOfSeveral: @Sendable (FirstMember) throws(OperatorError) -> Void = { _ in }
 
@@ -95,10 +98,12 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
     /// A member's data directory is reported as having no traits.
     package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
         guard !path.hasSuffix("/data") else { return DatabaseTraits() }
-        let auth = try read(path).story.auth
+        let story = try read(path).story
+        let auth = story.auth
         var traits = DatabaseTraits(isAuthEnabled: auth.isEnabled)
         let own = auth.users.filter { $0.value.roles.contains(UserObservation.rolePrefix + $0.key) }
         traits.users = SnapshotUsers(declared: own.keys.sorted(), authRevision: auth.revision)
+        traits.leases = Int64(story.leases.count)
         return traits
     }
 
@@ -135,6 +140,9 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         let saved = try read(member.snapshot)
         var puts = saved.commands.filter(\.isData)
         if let users = try restoredUsers(clusterID, saved, member) { puts.append(.auth(users)) }
+        if member.salvaged.revokesLeases == true, !keepsLeases, !saved.story.leases.isEmpty {
+            puts.append(.revokeLeases)
+        }
         if mistake == .bringsLess { puts = puts.dropLast() }
         let written = mistake == .losesLastWrite ? puts.dropLast() : puts[...]
         let bump = mistake == .reusesRevisions ? 0 : member.salvaged.bump

@@ -37,10 +37,12 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case restoresOldUsers
     /// The status is not written any more once it says that the backups are healthy.
     case freezesStatus
+    /// A restore ignores the request to revoke leases.
+    case keepsLeases
 
     fileprivate var faults: [Fault] {
         switch self {
-        case .dropsLastChange, .opensRestoredData: [.totalLoss]
+        case .dropsLastChange, .opensRestoredData, .keepsLeases: [.totalLoss]
         case .keepsPermissions: [.users, .userDrift]
         case .restoresOldUsers: [.users, .restore, .totalLoss]
         case .freezesStatus: [.storeOutage]

@@ -27,6 +27,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var unstartedRestores: Set<UInt64> = []
     /// The spec asked for authentication when the last seed took over.
     var seedNeedsAuthentication = false
+    /// The spec asked to keep the leases when the last seed took over.
+    var seedKeepsLeases = false
     /// The restores and rewinds that were asked for, by ID.
     var requests: [String: SiteSpec.Request] = [:]
     /// The IDs of those whose results have been checked.
@@ -157,6 +159,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             case .promoteStandby where seen.members.first?.directory == .intact: continue
             case .buildSeed, .usePreparedSeed, .promoteStandby:
                 seedNeedsAuthentication = seen.spec.auth.enabled == true
+                seedKeepsLeases = seen.spec.healing.leases == .keep
             default: continue
             }
         }
@@ -175,6 +178,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         var origin = TrueTimeline.Origin.empty
         if let data = seeds[replica.clusterID] {
             origin = checkRebuilt(data)
+            checkLeases(ofRebuilt: replica, from: data)
             checkAuthentication(ofRebuilt: replica)
             if origin == .store, machine.record?.restores?.last?.id != ClusterRecord.promotionID {
                 checkUsers(ofRestored: replica.story.auth)
@@ -204,6 +208,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
 enum SiteChecker {
     static let data = "right data"
     static let access = "right access"
+    static let leases = "ended leases"
     static let status = "true status"
     static let versions = "no member starts below the cluster version (21)"
 }

@@ -7,7 +7,10 @@ package import SimulationKit
 /// is declared.
 package final class SiteSimulation {
     package static let checkerNames =
-        [SiteChecker.data, SiteChecker.access, SiteChecker.status, SiteChecker.versions]
+        [
+            SiteChecker.data, SiteChecker.access, SiteChecker.status, SiteChecker.versions,
+            SiteChecker.leases,
+        ]
         + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
 
     /// They assume that nothing deletes a key, and that only a snapshot file is restored.

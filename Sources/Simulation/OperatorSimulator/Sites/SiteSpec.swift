@@ -66,6 +66,9 @@ struct SiteSpec {
     var stagesAllMembers = false
     var users: [String: User] = [:]
 
+    /// Changes with other edits, and so also while seeds are built.
+    private var keepsLeases: Bool { restarts % 2 == 1 }
+
     var text: String {
         func store(_ path: String) -> String { "store: { file: { path: \(path) } }" }
         let base = restore?.backup == nil ? ", from: { backup: latest }" : ""
@@ -87,6 +90,7 @@ struct SiteSpec {
               engine: { type: embedded, embedded: { compatibility: "3.\(minor)" } }
               auth: { enabled: \(hasAuthentication) }
               healing:
+                \(keepsLeases ? "leases: Keep" : "# leases are revoked")
                 quorumLoss: { after: 10s }
                 dataLoss: { after: 10s, policy: \(startsEmpty ? "Never" : "Automatic") }
               backup:

@@ -186,6 +186,8 @@ package enum Occasion: String, CaseIterable, Sendable {
     /// Restored data lacked a user that the operator had changed.
     case outdatedUserLeftOut
     case standbyCopied
+    /// A rebuilt cluster started without the leases of its data.
+    case leasesRevoked
 
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })

@@ -1,0 +1,27 @@
+import ClusterAPI
+import Planning
+import SimulationKit
+
+/// A rebuilt cluster starts without leases unless the spec keeps them, its origin says which, and
+/// no later rebuild from that timeline brings them back.
+extension Site {
+    /// - Parameter data: What the cluster's seeds were built from.
+    func checkLeases(ofRebuilt replica: Replica, from data: Replica.Story) {
+        let (found, wanted) = (replica.story.leases.count, seedKeepsLeases ? data.leases.count : 0)
+        if found != wanted {
+            report(SiteChecker.leases, "a rebuilt cluster has \(found) leases, not \(wanted)")
+        }
+        if found < data.leases.count { stage.count(.leasesRevoked) }
+        guard let origin = machine.record?.origin else { return }
+        if (origin.revokesLeases == true) == seedKeepsLeases {
+            report(SiteChecker.leases, "the origin of \(origin.timeline) is wrong about leases")
+        }
+        guard let lineage = origin.parent?.timeline.description else { return }
+        let hasReturned = world.history.timelines.values.contains { parent in
+            parent.lineage == lineage && data.leases.lowerBound < parent.story.leases.lowerBound
+        }
+        if hasReturned {
+            report(SiteChecker.leases, "the data of \(lineage) has leases that it had revoked")
+        }
+    }
+}
