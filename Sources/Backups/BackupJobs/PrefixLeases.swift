@@ -1,5 +1,5 @@
-package import ClusterAPI
-package import Controller
+import ClusterAPI
+import Controller
 
 /// The leases of the keys in a rewind's ranges. Their holders may trust a cache for as long as they
 /// hold a lock, and so never read the rewound keys.
@@ -19,7 +19,7 @@ package struct PrefixLeases: Hashable, Sendable {
     private var kept: [String] = []
 
     /// A lease that also has a key outside the ranges stays, because its end would delete that key.
-    package init(_ action: Action, in spans: [KeySpan], _ client: any JobClient)
+    init(_ action: Action, in spans: [KeySpan], _ client: any JobClient)
         async throws(MemberError)
     {
         self.action = action
@@ -37,7 +37,7 @@ package struct PrefixLeases: Hashable, Sendable {
     }
 
     /// What was done, and which clients to restart; nil if there is nothing to say.
-    package var summary: String? {
+    var summary: String? {
         let count = "leases \(action == .plan ? "to revoke" : "revoked"): \(revoked)"
         if kept.isEmpty { return action == .keep ? nil : count }
         var names = kept.sorted().prefix(Self.mostNamed).joined(separator: ", ")
