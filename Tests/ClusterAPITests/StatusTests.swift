@@ -146,7 +146,7 @@ import Testing
         backup.secondary = secondary
         status.backup = backup
         var restore = RestoreStatus(id: "r", phase: .done, message: "m", time: noon, revision: 1)
-        (restore.authAsOf, restore.seconds) = (noon, 1)
+        (restore.authAsOf, restore.seconds, restore.revokedLeases) = (noon, 1, 2)
         status.restore = restore
         status.restores = [restore]
         status.warnings = ["w"]
@@ -171,6 +171,7 @@ import Testing
             highest: (2, noon),
             recovered: (1, noon)
         )
+        status.lastDataLoss?.revokedLeases = 2
         var seen: [FieldPath] = []
         compare(FieldTree(encoding: status), at: FieldPath(["status"]), &seen)
         let known = EtcdCluster.schema.status.map(\.path)

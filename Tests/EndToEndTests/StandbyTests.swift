@@ -20,7 +20,9 @@ extension EndToEndTests {
                     """
                 let source = try await RunningCluster.start(spec: try Self.spec(kind, backup))
                 let text = try Self.spec(kind, "\(backup)\n  standby: { cluster: quickstart }")
+                    .replacing("healing: {", with: "healing: { leases: Keep,")
                 let standby = try RunningCluster(spec: text)
+                try await source.takeLock()
                 try await source.putAndAwaitLog("a")
                 try await standby.awaitData(of: source)
                 #expect(standby.members().isEmpty)
@@ -31,6 +33,7 @@ extension EndToEndTests {
                     let phase = try source.field("restore", "phase") as? String
                     return try source.status()["incarnation"] as? Int == 2 && phase == "Done"
                 }
+                try await source.expectLockRevoked()
                 try await source.putAndAwaitLog("b")
                 _ = try await source.etcdctl("user", "add", "shop:secret")
                 try await eventually("the new user is backed up", within: .seconds(60)) {
@@ -84,6 +87,7 @@ extension EndToEndTests {
                 let network = "{ basePort: \(RunningCluster.nextPort()) }"
                 let text = try LoadedCluster.spec(kind, 3, network, fields)
                 let standby = try RunningCluster(spec: text)
+                try await source.takeLock()
                 // The first key is copied, and the second is applied to each copy.
                 for key in ["a", "b"] {
                     try await source.putAndAwaitLog(key)
@@ -104,6 +108,7 @@ extension EndToEndTests {
                 try await standby.waitUntilServing()
 
                 #expect(try await standby.pairs() == expected)
+                try await standby.expectLockRevoked()
                 let hashes = try await standby.etcdctl("endpoint", "hashkv", "--cluster")
                     .split(separator: "\n").map { $0.split(separator: ", ")[1] }
                 #expect(hashes.count == 3 && Set(hashes).count == 1)
@@ -181,6 +186,7 @@ extension EndToEndTests {
                 let cluster = try await RunningCluster.start(
                     spec: try LoadedCluster.spec(kind, 1, ports, fields)
                 )
+                try await cluster.takeLock()
                 try await cluster.putAndAwaitLog("good")
                 let file = cluster.folder.path + "/good.db"
                 _ = try await cluster.operatorCommand(
@@ -191,7 +197,7 @@ extension EndToEndTests {
                     file
                 )
                 try await cluster.putAndAwaitLog("mistake")
-                let source = fromFile ? "--from-file=\(file)" : "--revision=2"
+                let source = fromFile ? "--from-file=\(file)" : "--revision=3"
                 let restore = try await cluster.operatorCommand("restore", "quickstart", source)
                 try #require(restore.status == 0, "\(restore.errors)")
 
@@ -204,6 +210,8 @@ extension EndToEndTests {
                     try await cluster.loseDataAndFullBackups(in: store.path)
                     try await cluster.awaitRestore(incarnation: incarnation + 1)
                     #expect(try await cluster.pairs() == expected)
+                    // The lease that the first restore revoked was not in the data again.
+                    #expect(try cluster.field("restore", "revokedLeases") as? Int == 0)
                 }
                 let listed = try await cluster.operatorCommand("backup", "list", "quickstart")
                 #expect(listed.errors.contains("restore data-loss-3 from revision"))
@@ -266,6 +274,18 @@ extension RunningCluster {
         try await eventually("the standby has caught up", within: .seconds(60)) {
             try field("standby", "revision") as? Int == revision
         }
+    }
+
+    /// Its key is not among the `pairs`.
+    fileprivate func takeLock() async throws {
+        let lease = try await etcdctl("lease", "grant", "600").split(separator: " ")[1]
+        _ = try await etcdctl("put", "lock", "held", "--lease=\(lease)")
+    }
+
+    fileprivate func expectLockRevoked() async throws {
+        #expect(try await etcdctl("get", "lock") == "")
+        #expect(try await etcdctl("lease", "list") == "found 0 leases\n")
+        #expect(try field("restore", "revokedLeases") as? Int == 1)
     }
 
     /// All keys with their values, revisions, versions and leases.

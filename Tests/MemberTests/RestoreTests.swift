@@ -112,6 +112,41 @@ import Testing
         #expect(step != .working)
     }
 
+    @Test(arguments: Seed.batch(5))
+    func `a restore and its repetition revoke leases, and delete only their keys`(seed: Seed) throws
+    {
+        let (disk, source) = (MemoryDisk(), MemoryBackend())
+        let owner = try SnapshotTests.Owner(source, seed)
+        owner.grant(7001)
+        owner.grant(7002)
+        for key in ["~lock", "~freed"] { owner.put(key, [1], lease: 7001) }
+        owner.put("~freed", [2])
+        try owner.work(100)
+        try disk.createDirectory("/s")
+        let file = try disk.open("/s/snapshot.db", .create)
+        _ = try SnapshotFile.write(try source.openView(), to: file)
+        var request = RangeRequest()
+        (request.key, request.rangeEnd) = (Data([0]), Data([0]))
+        let before = try owner.keyspace.range(request).kvs
+        let expected = before.filter { $0.lease == 0 }
+        #expect(expected.count < before.count)
+
+        var rewriting = Startup.Rewriting()
+        (rewriting.bumpRevision, rewriting.revokesLeases) = (1_000, true)
+        let (restored, summary) = try restore(file, rewriting, on: disk)
+        let view = try RevokedView(of: try source.openView(), raisedTo: summary.revision + 1_000)
+        let copy = try disk.open("/s/repeated.db", .create)
+        _ = try SnapshotFile.write(view, to: copy)
+        let repeated = MemoryBackend()
+        _ = try SnapshotFile.load(copy, into: repeated)
+        for backend in [restored, repeated] {
+            let keyspace = try Keyspace(backend: backend)
+            #expect(keyspace.revision == summary.revision + 1_000)
+            #expect(keyspace.allLeases.isEmpty)
+            #expect(try keyspace.range(request).kvs == expected)
+        }
+    }
+
     @Test func `a revision that would overflow is refused`() throws {
         let disk = MemoryDisk()
         let (file, _) = try snapshot(Seed(1), on: disk)

@@ -102,6 +102,18 @@ import Testing
         #expect(store.contents.originsInUse.count == 2)
     }
 
+    @Test func `a timeline that revoked leases does so again, even without a change`() {
+        var store = Histories()
+        store.backup("a-1", 10, at: 100)
+        var second = store.begin("a-2", .restore, at: 300, from: ("a-1", 10))
+        second.revokesLeases = true
+        store.contents.add(origins: [second])
+        let third = store.begin("a-3", .restore, at: 400, from: ("a-2", 1010))
+        let legs = store.contents.route(from: third).legs
+        #expect(legs.map(\.revision) == [1010])
+        #expect(legs.map(\.revokesLeases) == [true])
+    }
+
     @Test func `a restore from a file never falls back to what it replaced`() {
         var store = Histories()
         store.backup("a-1", 10, at: 100)

@@ -94,6 +94,23 @@ import Testing
         #expect(record.successor(like: "orders-0", token: "t")?.flaw == nil)
     }
 
+    @Test func `only a new cluster with the operator's image revokes leases by default`() {
+        var record = reserved().known
+        #expect(!record.revokesLeases)
+        record.chooseDefaultLeases(operatorImage: "new")
+        #expect(record.revokesLeases)
+        record.accepted.spec.image = "old"
+        record.chooseDefaultLeases(operatorImage: "new")
+        #expect(!record.revokesLeases)
+    }
+
+    @Test func `seeds are outdated once the lease policy changes`() {
+        var record = reserved().known
+        let built = SeedRecipe(record.members, token: "t", in: record)
+        record.accepted.spec.healing.leases = .revoke
+        #expect(built != SeedRecipe(record.members, token: "t", in: record))
+    }
+
     @Test func `seeds without room are given up at once, and no member stops for them`() {
         var seen = reserved()
         seen.otherSeedsAbsence = noRoom

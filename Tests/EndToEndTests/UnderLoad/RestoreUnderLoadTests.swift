@@ -244,10 +244,7 @@ extension EndToEndTests {
                 try await eventually("the clone answers", within: .seconds(60)) {
                     try await loaded.clone(has: "answer") == "before\n"
                 }
-                // Nobody keeps it alive there.
-                try await eventually("the lease runs out", within: .seconds(60)) {
-                    try await loaded.clone(has: "leased") == ""
-                }
+                #expect(try await loaded.clone(has: "leased") == "")
                 #expect(try await loaded.clone(has: "answer") == "before\n")
             }
         }

@@ -61,7 +61,9 @@ extension EndToEndTests {
                     let told =
                         goal[0] == "--time"
                         ? ["Observed at", "After that"] : ["Written:      between"]
-                    for words in told + ["\nSource:", "Users, roles"] {
+                    for words in told + [
+                        "\nSource:", "Users, roles", "(0 in the full backup) will be revoked",
+                    ] {
                         #expect(planned.contains(words), "\(planned)")
                     }
                 }
@@ -119,6 +121,19 @@ extension EndToEndTests {
             #expect(repaired.output == expected, "\(repaired.errors)")
             let names = try await loaded.cluster.etcdctl("get", "many/", "--prefix", "--keys-only")
             #expect(names.split(whereSeparator: \.isNewline).count == 110)
+
+            let other = try await loaded.cluster.etcdctl("lease", "grant", "600")
+            let shared = try #require(other.split(separator: " ").dropFirst().first)
+            for (key, id) in [("many/lock", lease), ("many/shared", shared), ("neighbor", shared)] {
+                _ = try await loaded.cluster.etcdctl("put", key, "1", "--lease=\(id)")
+            }
+            let advice = "restart the clients that hold"
+            let kept = try await loaded.repair("many/", to: "\(full)").errors
+            #expect(kept.contains(#"\#(advice) "many/lock", "many/shared""#), "\(kept)")
+            let revoked = try await loaded.repair("many/", to: "\(full)", "--revoke-leases").errors
+            #expect(revoked.contains(#"\#(advice) "many/shared""#), "\(revoked)")
+            #expect(try await loaded.cluster.etcdctl("get", "many/lock") == "")
+            #expect(try await loaded.cluster.etcdctl("get", "neighbor") == "neighbor\n1\n")
         }
 
         @Test func `what is large enough is stored before its time`() async throws {
