@@ -21,9 +21,10 @@ import Testing
         fixture.serverName = "a.example.test"
         let connection = try await fixture.connect()
         try await connection.exchange()
-        let serial = try Certificate(pem: bob.certificate).serialNumber
-        let expected = PeerCertificate(commonName: "bob", serialNumber: serial)
-        #expect(connection.server.seen.peer == expected)
+        let expected = try Certificate(pem: bob.certificate)
+        let peer = try #require(connection.server.seen.peer)
+        #expect(peer.commonName == "bob" && peer.serialNumber == expected.serialNumber)
+        #expect(peer.notBefore == expected.notBefore && peer.notAfter == expected.notAfter)
         #expect(connection.client.seen.peer?.commonName == "member")
         #expect(connection.client.seen.negotiatedProtocol == "h2")
         #expect(String(buffer: connection.client.seen.bytes) == "ping")

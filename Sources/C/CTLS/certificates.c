@@ -116,9 +116,10 @@ static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *
     return ok;
 }
 
-static bool add_constraints(X509 *certificate, X509 *issuer, bool is_ca) {
+static bool add_constraints(X509 *certificate, X509 *issuer, bool is_ca, bool signs_cas) {
+    const char *authority = signs_cas ? "critical,CA:TRUE" : "critical,CA:TRUE,pathlen:0";
     return add_extension(certificate, issuer, NID_basic_constraints,
-                         is_ca ? "critical,CA:TRUE,pathlen:0" : "critical,CA:FALSE") &&
+                         is_ca ? authority : "critical,CA:FALSE") &&
            add_extension(certificate, issuer, NID_key_usage,
                          is_ca ? "critical,keyCertSign,cRLSign" : "critical,digitalSignature") &&
            add_extension(certificate, issuer, NID_subject_key_identifier, "hash") &&
@@ -136,7 +137,7 @@ static bool take_text(BIO *text, char *out) {
 
 bool ctls_issue(const char *issuer_pem, const char *issuer_key_pem, const char *name,
                 const char *extended_usage, const char *alternative_names, int64_t now,
-                int64_t seconds, char *certificate_out, char *key_out) {
+                int64_t seconds, bool signs_cas, char *certificate_out, char *key_out) {
     bool is_ca = !*extended_usage, is_self_signed = !*issuer_pem;
     X509 *parent = NULL;
     EVP_PKEY *parent_key = NULL;
@@ -155,7 +156,7 @@ bool ctls_issue(const char *issuer_pem, const char *issuer_key_pem, const char *
              // A subject must not be empty.
              add_to_subject(certificate, *name ? "CN" : "O", *name ? name : "etcd") &&
              X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
-             add_constraints(certificate, issuer, is_ca) &&
+             add_constraints(certificate, issuer, is_ca, signs_cas) &&
              add_extension(certificate, issuer, NID_ext_key_usage, extended_usage) &&
              add_extension(certificate, issuer, NID_subject_alt_name, alternative_names) &&
              X509_sign(certificate, is_self_signed ? key : parent_key, EVP_sha256()) > 0 &&
@@ -169,5 +170,34 @@ bool ctls_issue(const char *issuer_pem, const char *issuer_key_pem, const char *
     X509_free(certificate);
     EVP_PKEY_free(parent_key);
     X509_free(parent);
+    return ok;
+}
+
+bool ctls_cross_sign(const char *issuer_pem, const char *issuer_key_pem, const char *subject_pem,
+                     char *certificate_out) {
+    X509 *issuer;
+    EVP_PKEY *key;
+    bool ok = ctls_parse_pair(issuer_pem, issuer_key_pem, &issuer, &key);
+    X509 *subject = ctls_parse_certificate(subject_pem);
+    X509 *certificate = X509_new();
+    BIO *text = BIO_new(BIO_s_mem());
+    if (ok) {
+        ok = subject && certificate && text && X509_set_version(certificate, X509_VERSION_3) &&
+             set_serial(certificate) &&
+             X509_set1_notBefore(certificate, X509_get0_notBefore(subject)) &&
+             X509_set1_notAfter(certificate, X509_get0_notAfter(issuer)) &&
+             X509_set_pubkey(certificate, X509_get0_pubkey(subject)) &&
+             X509_set_subject_name(certificate, X509_get_subject_name(subject)) &&
+             X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
+             add_constraints(certificate, issuer, true, true) &&
+             X509_sign(certificate, key, EVP_sha256()) > 0 &&
+             PEM_write_bio_X509(text, certificate) && take_text(text, certificate_out);
+        if (!ok) ctls_fail_openssl("OpenSSL rejected the other CA's certificate");
+    }
+    BIO_free(text);
+    X509_free(certificate);
+    X509_free(subject);
+    EVP_PKEY_free(key);
+    X509_free(issuer);
     return ok;
 }

@@ -61,6 +61,15 @@ char *ctls_certificate_serial(X509 *certificate) {
     return hex;
 }
 
+char *ctls_certificate_key_id(X509 *certificate) {
+    unsigned char digest[EVP_MAX_MD_SIZE];
+    unsigned size = 0;
+    if (!X509_pubkey_digest(certificate, EVP_sha256(), digest, &size)) size = 0;
+    BIO *text = BIO_new(BIO_s_mem());
+    for (unsigned i = 0; text && i < size; i++) BIO_printf(text, "%02x", digest[i]);
+    return finish_text(text);
+}
+
 static void append_host(BIO *text, const GENERAL_NAME *name) {
     if (name->type == GEN_DNS) {
         const unsigned char *bytes = ASN1_STRING_get0_data(name->d.dNSName);
@@ -102,6 +111,7 @@ struct ctls_certificate_facts ctls_certificate_inspect(X509 *certificate) {
         .allows_server = ctls_allows_usage(certificate, true),
         .allows_client = ctls_allows_usage(certificate, false),
         .is_authority = X509_check_ca(certificate) != 0,
+        .signs_authorities = X509_check_ca(certificate) != 0 && X509_get_pathlen(certificate) != 0,
     };
     ERR_clear_error();
     return facts;

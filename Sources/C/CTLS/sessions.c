@@ -257,6 +257,12 @@ X509 *ctls_session_peer(struct ctls_session *session) {
     return is_proven ? SSL_get0_peer_certificate(session->ssl) : NULL;
 }
 
+X509 *ctls_session_peer_authority(struct ctls_session *session) {
+    if (!ctls_session_peer(session)) return NULL;
+    STACK_OF(X509) *path = SSL_get0_verified_chain(session->ssl);
+    return path ? sk_X509_value(path, sk_X509_num(path) - 1) : NULL;
+}
+
 char *ctls_session_protocol(struct ctls_session *session) {
     const unsigned char *name;
     unsigned size;

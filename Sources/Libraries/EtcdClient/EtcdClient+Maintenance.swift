@@ -37,6 +37,14 @@ extension EtcdClient {
         try await call("Clients/Top", in: "etcdmember", TopRequest(), timeout: timeout)
     }
 
+    /// The certificates of the member's clients. Upstream etcd responds with Unimplemented.
+    package func certificates(
+        _ request: CertificatesRequest,
+        timeout: TimeAmount = EtcdClient.defaultTimeout
+    ) async throws(EtcdClientError) -> CertificatesResponse {
+        try await call("Clients/Certificates", in: "etcdmember", request, timeout: timeout)
+    }
+
     /// Lists, raises or lowers alarms.
     package func alarm(
         _ request: AlarmRequest,

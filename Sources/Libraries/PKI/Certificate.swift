@@ -17,6 +17,10 @@ package struct Certificate: Hashable, Sendable {
     /// Server before client; both if the certificate does not restrict its usage.
     package let usages: [CertificateAuthority.Usage]
     package let isAuthority: Bool
+    /// It is a CA's, and its path length allows another CA below it.
+    package let signsAuthorities: Bool
+    /// The SHA-256 of its public key, in lower-case hex.
+    package let keyID: String
 
     /// Every certificate in the text; other blocks are skipped. Throws if there is none.
     package static func all(in pem: String) throws(PKIError) -> [Certificate] {
@@ -48,6 +52,8 @@ package struct Certificate: Hashable, Sendable {
         notBefore = facts.not_before
         notAfter = facts.not_after
         isAuthority = facts.is_authority
+        signsAuthorities = facts.signs_authorities
+        keyID = unsafe takeText(ctls_certificate_key_id(parsed))
         var allowed: [CertificateAuthority.Usage] = []
         if facts.allows_server { allowed.append(.server) }
         if facts.allows_client { allowed.append(.client) }

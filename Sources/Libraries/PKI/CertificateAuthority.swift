@@ -60,10 +60,29 @@ package struct CertificateAuthority: Sendable {
     package static func create(
         name: String,
         validity: Duration = CertificateAuthority.defaultValidity,
-        now: Int64? = nil
+        now: Int64? = nil,
+        signsAuthorities: Bool = false
     ) throws(PKIError) -> CertificateAuthority {
-        let root = try generate(issuer: nil, name: name, hosts: [], usages: [], validity, now)
+        let root = try generate(
+            issuer: nil,
+            name: name,
+            hosts: [],
+            usages: [],
+            validity,
+            now,
+            signsAuthorities: signsAuthorities
+        )
         return try CertificateAuthority(certificate: root.certificate, key: root.key)
+    }
+
+    /// An intermediate certificate that leads from another CA's certificates to this CA, until
+    /// this one expires. Verifiers accept it only if this CA `signsAuthorities`.
+    package func crossSign(_ other: String) throws(PKIError) -> String {
+        var signed = [CChar](repeating: 0, count: Int(CTLS_PEM_SIZE))
+        guard unsafe ctls_cross_sign(certificate, key, other, &signed) else {
+            throw failure("cannot cross-sign the certificate authority")
+        }
+        return text(signed)
     }
 
     /// Issues a certificate for a new key.
@@ -103,7 +122,8 @@ private func generate(
     hosts: [String],
     usages: [CertificateAuthority.Usage],
     _ validity: Duration,
-    _ now: Int64?
+    _ now: Int64?,
+    signsAuthorities: Bool = false
 ) throws(PKIError) -> IssuedCertificate {
     let action = name.isEmpty ? "cannot issue a certificate" : "cannot issue certificate \(name)"
     var entries: [String] = []
@@ -131,6 +151,7 @@ private func generate(
         alternativeNames,
         start,
         validity.components.seconds,
+        signsAuthorities,
         &certificate,
         &key
     )

@@ -7,11 +7,12 @@ package struct PeerCertificate: Hashable, Sendable {
     package let commonName: String
     /// Lower-case hex.
     package let serialNumber: String
-
-    package init(commonName: String, serialNumber: String) {
-        self.commonName = commonName
-        self.serialNumber = serialNumber
-    }
+    /// Unix seconds.
+    package let notBefore: Int64
+    /// Unix seconds.
+    package let notAfter: Int64
+    /// The SHA-256 of the public key of the trusted CA that verified it, in lower-case hex.
+    package let authorityKeyID: String
 }
 
 /// The TLS state of one connection, without I/O. It calls nothing back, so every method is atomic
@@ -165,7 +166,18 @@ final class TLSSession {
         guard let peer = unsafe ctls_session_peer(pointer) else { return nil }
         let name = unsafe takeText(ctls_certificate_common_name(peer))
         let serial = unsafe takeText(ctls_certificate_serial(peer))
-        return PeerCertificate(commonName: name, serialNumber: serial)
+        let facts = unsafe ctls_certificate_inspect(peer)
+        var authorityKeyID = ""
+        if let authority = unsafe ctls_session_peer_authority(pointer) {
+            authorityKeyID = unsafe takeText(ctls_certificate_key_id(authority))
+        }
+        return PeerCertificate(
+            commonName: name,
+            serialNumber: serial,
+            notBefore: facts.not_before,
+            notAfter: facts.not_after,
+            authorityKeyID: authorityKeyID
+        )
     }
 
     /// The DNS names and IP addresses in the other side's verified certificate.

@@ -24,6 +24,9 @@ final class HTTPExchange: ChannelInboundHandler {
     private let onRequest: (HTTPRequestHead, ByteBuffer, @escaping (HTTPAnswer) -> Void) -> Void
     private let onClosed: (any Channel) -> Void
 
+    /// If false, the next whole response ends the connection.
+    var allowsKeepAlive = true
+
     private var head: HTTPRequestHead?
     private var body = ByteBuffer()
     private var limit = 0
@@ -85,7 +88,11 @@ final class HTTPExchange: ChannelInboundHandler {
             deadline?.cancel()
             let context = NIOLoopBound(context, eventLoop: context.eventLoop)
             onRequest(head, body) { answer in
-                self.write(answer, keepAlive: head.isKeepAlive, context.value)
+                self.write(
+                    answer,
+                    keepAlive: head.isKeepAlive && self.allowsKeepAlive,
+                    context.value
+                )
             }
         }
     }

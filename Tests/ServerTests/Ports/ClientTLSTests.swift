@@ -1,5 +1,6 @@
 import DiskIO
 import EtcdClient
+import EtcdProto
 import PKI
 import Server
 import Testing
@@ -44,6 +45,34 @@ extension RunningMembers {
             #expect(try await bed.status(plaintext + "/health") == 0)
             try await member.expectLine("first record does not look like a TLS handshake")
             try await member.expectLine("rejected connection on client endpoint")
+        }
+
+        @Test(arguments: [0, 2])
+        func `a member reports its clients' certificates, and has them reconnect`(threads: Int)
+            async throws
+        {
+            let bed = try TLSTestbed()
+            defer { bed.stop() }
+            try await bed.start(TLSTestbed.mutualFlags + ["--client-threads=\(threads)"])
+                .expectReady()
+            try bed.issue("job", by: bed.clientCA)
+            #expect(try await bed.status(bed.clientURL() + "/health", presenting: "job") == 200)
+            let authority = try Certificate(pem: bed.clientCA.certificate)
+            try await bed.call(bed.clientURL()) { client in
+                var request = CertificatesRequest()
+                let seen = try await client.certificates(request).certificates
+                #expect(seen.map(\.commonName).sorted() == ["client", "job"])
+                #expect(seen.allSatisfy { $0.authorityKeyID == authority.keyID })
+                #expect(seen.allSatisfy { $0.address == "127.0.0.1" })
+
+                try bed.issue("client", by: bed.clientCA)
+                let renewed = try Certificate(pem: bed.read("client.crt")).serialNumber
+                request.reconnect = seen.map(\.serialNumber)
+                try await eventually("only the renewed certificate is connected") {
+                    let all = try? await client.certificates(request).certificates
+                    return all?.filter { $0.connections > 0 }.map(\.serialNumber) == [renewed]
+                }
+            }
         }
 
         @Test func `a changed certificate is served without a restart`() async throws {

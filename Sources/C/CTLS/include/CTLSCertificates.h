@@ -20,6 +20,8 @@ char *_Nullable ctls_certificate_pem(struct x509_st *_Nonnull certificate);
 char *_Nullable ctls_certificate_common_name(struct x509_st *_Nonnull certificate);
 /// Lower-case hex.
 char *_Nullable ctls_certificate_serial(struct x509_st *_Nonnull certificate);
+/// The SHA-256 of its public key, in lower-case hex.
+char *_Nullable ctls_certificate_key_id(struct x509_st *_Nonnull certificate);
 /// The DNS names and IP addresses among the alternative names, separated by spaces.
 char *_Nullable ctls_certificate_hosts(struct x509_st *_Nonnull certificate);
 void ctls_text_free(char *_Nullable text);
@@ -27,7 +29,7 @@ void ctls_text_free(char *_Nullable text);
 struct ctls_certificate_facts {
     /// Unix seconds.
     int64_t not_before, not_after;
-    bool allows_server, allows_client, is_authority;
+    bool allows_server, allows_client, is_authority, signs_authorities;
 };
 struct ctls_certificate_facts ctls_certificate_inspect(struct x509_st *_Nonnull certificate);
 

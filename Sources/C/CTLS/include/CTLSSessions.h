@@ -73,6 +73,8 @@ long ctls_session_pending(struct ctls_session *_Nonnull session);
 long ctls_session_take(struct ctls_session *_Nonnull session, void *_Nullable output);
 /// The other side's certificate, if it was verified. The session owns it.
 struct x509_st *_Nullable ctls_session_peer(struct ctls_session *_Nonnull session);
+/// The trusted CA that verified that certificate. The session owns it.
+struct x509_st *_Nullable ctls_session_peer_authority(struct ctls_session *_Nonnull session);
 /// The protocol chosen by ALPN, or NULL. Release it with `ctls_text_free`.
 char *_Nullable ctls_session_protocol(struct ctls_session *_Nonnull session);
 

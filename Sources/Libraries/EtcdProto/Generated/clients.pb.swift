@@ -87,6 +87,75 @@ package nonisolated struct ClientUsage: Sendable {
   package init() {}
 }
 
+package nonisolated struct CertificatesRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Asks the clients that presented these serial numbers to reconnect. Their open calls go on.
+  package var reconnect: [String] = []
+
+  /// Leaves younger connections alone.
+  package var minAgeMs: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct CertificatesResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The member knows nothing of the connections before its start.
+  package var uptimeMs: Int64 = 0
+
+  package var certificates: [PresentedCertificate] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// One certificate, from one address.
+package nonisolated struct PresentedCertificate: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var commonName: String = String()
+
+  /// Without the port.
+  package var address: String = String()
+
+  /// Lower-case hex.
+  package var serialNumber: String = String()
+
+  /// The SHA-256 of the public key of the trusted CA that verified it, in lower-case hex.
+  package var authorityKeyID: String = String()
+
+  /// Unix seconds.
+  package var notBefore: Int64 = 0
+
+  package var notAfter: Int64 = 0
+
+  /// The time since the first and the last connection began.
+  package var firstAgeMs: Int64 = 0
+
+  package var lastAgeMs: Int64 = 0
+
+  /// Open connections, other than the draining ones.
+  package var connections: Int64 = 0
+
+  /// Open connections whose client was asked to reconnect.
+  package var draining: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
 
 fileprivate nonisolated let _protobuf_package = "etcdmember"
@@ -225,6 +294,151 @@ nonisolated extension ClientUsage: SwiftProtobuf.Message, SwiftProtobuf._Message
     if lhs.leases != rhs.leases {return false}
     if lhs.hottestPrefix != rhs.hottestPrefix {return false}
     if lhs.prefixWeight != rhs.prefixWeight {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension CertificatesRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CertificatesRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}reconnect\0\u{3}min_age_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.reconnect) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.minAgeMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.reconnect.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.reconnect, fieldNumber: 1)
+    }
+    if self.minAgeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.minAgeMs, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: CertificatesRequest, rhs: CertificatesRequest) -> Bool {
+    if lhs.reconnect != rhs.reconnect {return false}
+    if lhs.minAgeMs != rhs.minAgeMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension CertificatesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CertificatesResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}uptime_ms\0\u{1}certificates\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.uptimeMs) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.certificates) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.uptimeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.uptimeMs, fieldNumber: 1)
+    }
+    if !self.certificates.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.certificates, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: CertificatesResponse, rhs: CertificatesResponse) -> Bool {
+    if lhs.uptimeMs != rhs.uptimeMs {return false}
+    if lhs.certificates != rhs.certificates {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension PresentedCertificate: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".PresentedCertificate"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}common_name\0\u{1}address\0\u{3}serial_number\0\u{3}authority_key_id\0\u{3}not_before\0\u{3}not_after\0\u{3}first_age_ms\0\u{3}last_age_ms\0\u{1}connections\0\u{1}draining\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.commonName) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.address) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.serialNumber) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.authorityKeyID) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.notBefore) }()
+      case 6: try { try decoder.decodeSingularInt64Field(value: &self.notAfter) }()
+      case 7: try { try decoder.decodeSingularInt64Field(value: &self.firstAgeMs) }()
+      case 8: try { try decoder.decodeSingularInt64Field(value: &self.lastAgeMs) }()
+      case 9: try { try decoder.decodeSingularInt64Field(value: &self.connections) }()
+      case 10: try { try decoder.decodeSingularInt64Field(value: &self.draining) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.commonName.isEmpty {
+      try visitor.visitSingularStringField(value: self.commonName, fieldNumber: 1)
+    }
+    if !self.address.isEmpty {
+      try visitor.visitSingularStringField(value: self.address, fieldNumber: 2)
+    }
+    if !self.serialNumber.isEmpty {
+      try visitor.visitSingularStringField(value: self.serialNumber, fieldNumber: 3)
+    }
+    if !self.authorityKeyID.isEmpty {
+      try visitor.visitSingularStringField(value: self.authorityKeyID, fieldNumber: 4)
+    }
+    if self.notBefore != 0 {
+      try visitor.visitSingularInt64Field(value: self.notBefore, fieldNumber: 5)
+    }
+    if self.notAfter != 0 {
+      try visitor.visitSingularInt64Field(value: self.notAfter, fieldNumber: 6)
+    }
+    if self.firstAgeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.firstAgeMs, fieldNumber: 7)
+    }
+    if self.lastAgeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.lastAgeMs, fieldNumber: 8)
+    }
+    if self.connections != 0 {
+      try visitor.visitSingularInt64Field(value: self.connections, fieldNumber: 9)
+    }
+    if self.draining != 0 {
+      try visitor.visitSingularInt64Field(value: self.draining, fieldNumber: 10)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: PresentedCertificate, rhs: PresentedCertificate) -> Bool {
+    if lhs.commonName != rhs.commonName {return false}
+    if lhs.address != rhs.address {return false}
+    if lhs.serialNumber != rhs.serialNumber {return false}
+    if lhs.authorityKeyID != rhs.authorityKeyID {return false}
+    if lhs.notBefore != rhs.notBefore {return false}
+    if lhs.notAfter != rhs.notAfter {return false}
+    if lhs.firstAgeMs != rhs.firstAgeMs {return false}
+    if lhs.lastAgeMs != rhs.lastAgeMs {return false}
+    if lhs.connections != rhs.connections {return false}
+    if lhs.draining != rhs.draining {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

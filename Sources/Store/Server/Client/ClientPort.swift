@@ -17,6 +17,7 @@ final class ClientPort {
     private let flushQueue: FlushQueue
     private let routes: ClientHTTP.Routes
     private let http: ClientHTTP
+    private let certificates: CertificateLedger
     private var servers: [ObjectIdentifier: GRPCServerHandler] = [:]
     private var channels: [ObjectIdentifier: any Channel] = [:]
     private var whenEmpty: (() -> Void)?
@@ -27,6 +28,7 @@ final class ClientPort {
     init(_ services: ClientServices, _ settings: Settings, eventLoop: any EventLoop) {
         configuration = GRPCServerConfiguration(settings, router: services.router)
         routes = services.routes
+        certificates = services.certificates
         http = ClientHTTP(settings, configuration, services, eventLoop: eventLoop)
         flushQueue = FlushQueue(eventLoop: eventLoop)
     }
@@ -70,11 +72,13 @@ final class ClientPort {
     private func installGRPC(_ channel: any Channel) throws {
         let handler = GRPCServerHandler(configuration: configuration, flushQueue: flushQueue)
         servers[ObjectIdentifier(channel)] = handler
+        certificates.add(channel, drain: handler.shutdownGracefully)
         try channel.pipeline.syncOperations.addHandler(handler)
     }
 
     private func installHTTP(_ channel: any Channel) throws {
         let exchange = http.exchange(on: channel, otherRoutes: routes)
+        certificates.add(channel) { exchange.allowsKeepAlive = false }
         try channel.pipeline.syncOperations.configureHTTPServerPipeline()
         try channel.pipeline.syncOperations.addHandler(exchange)
     }

@@ -11,6 +11,7 @@ struct ClientServices {
     /// Whether a certificate's common name is a user name for gRPC calls at present.
     let identifiesByCertificate: (@escaping (Bool) -> Void) -> Void
     let gatewaySlots: GatewaySlots
+    let certificates: CertificateLedger
 }
 
 extension ClientServices {
@@ -30,11 +31,16 @@ extension ClientServices {
         let applies = ApplyTimings(slow)
         applies.onLeaseEnded = { [weak accounting] in accounting?.leaseEnded($0) }
         loop.member.applyObserver = applies
+        certificates = CertificateLedger()
         let measured = MeasuredRouter(
             LayeredRouter(over: GRPCServerConfiguration(settings, router: base), calls),
             timesCalls: settings.hasExtensiveMetrics,
             requests: RequestTimings(slow),
-            accounting: accounting
+            accounting: accounting,
+            extensions: [
+                ClientAccounting.path: accounting.method,
+                CertificateLedger.path: certificates.method(calls),
+            ]
         )
         let metrics = MetricsEndpoint(
             loop: loop,

@@ -29,10 +29,12 @@ final class ClientThreads: Sendable {
     /// Connects the loops to the member's services. Call it on the member's loop, before
     /// connections are accepted.
     func open(_ services: ClientServices, _ settings: Settings) {
-        let others = ["/etcdserverpb.KV/RangeStream", ClientAccounting.path]
+        let others = [
+            "/etcdserverpb.KV/RangeStream", ClientAccounting.path, CertificateLedger.path,
+        ]
         let paths = GatewayRoute.methods + HealthService.paths + others
         let configuration = GRPCServerConfiguration(settings, router: services.router)
-        let slots = services.gatewaySlots
+        let (slots, certificates) = (services.gatewaySlots, services.certificates)
         let services = NIOLoopBound(services, eventLoop: inbox.eventLoop)
         relays.value = ports.map { [inbox] port in
             let loop = port.eventLoop
@@ -40,7 +42,14 @@ final class ClientThreads: Sendable {
             let address = relay.address
             loop.execute {
                 let router = RelayRouter(to: address)
-                let relayed = Self.relay(services, through: inbox, router, slots, loop)
+                let relayed = Self.relay(
+                    services,
+                    through: inbox,
+                    router,
+                    slots,
+                    certificates,
+                    loop
+                )
                 port.value = ClientPort(relayed, settings, eventLoop: loop)
             }
             return relay
@@ -53,6 +62,7 @@ final class ClientThreads: Sendable {
         through inbox: LoopInbox,
         _ router: RelayRouter,
         _ gatewaySlots: GatewaySlots,
+        _ certificates: CertificateLedger,
         _ loop: any EventLoop
     ) -> ClientServices {
         func ask<Answer: Sendable>(
@@ -70,7 +80,8 @@ final class ClientThreads: Sendable {
             router: router,
             routes: { head, reply in ask(reply) { $0.routes(head, $1) } },
             identifiesByCertificate: { reply in ask(reply) { $0.identifiesByCertificate($1) } },
-            gatewaySlots: gatewaySlots
+            gatewaySlots: gatewaySlots,
+            certificates: certificates
         )
     }
 

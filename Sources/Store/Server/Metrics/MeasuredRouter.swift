@@ -10,6 +10,8 @@ final class MeasuredRouter: GRPCRouter {
     }
 
     private let base: any GRPCRouter
+    /// The methods that etcd does not have, by path.
+    private let extensions: [String: GRPCMethod]
     private let timesCalls: Bool
     private let requests: RequestTimings
     private let accounting: ClientAccounting
@@ -32,8 +34,10 @@ final class MeasuredRouter: GRPCRouter {
         _ base: any GRPCRouter,
         timesCalls: Bool,
         requests: RequestTimings,
-        accounting: ClientAccounting
+        accounting: ClientAccounting,
+        extensions: [String: GRPCMethod]
     ) {
+        self.extensions = extensions
         self.accounting = accounting
         self.base = base
         self.requests = requests
@@ -42,8 +46,7 @@ final class MeasuredRouter: GRPCRouter {
     }
 
     func method(_ path: String) -> GRPCMethod? {
-        let found = path == ClientAccounting.path ? accounting.method : base.method(path)
-        guard let method = found else { return nil }
+        guard let method = extensions[path] ?? base.method(path) else { return nil }
         let entry = entries[path] ?? register(path, method)
         return entry.metrics.measuring(method)
     }
