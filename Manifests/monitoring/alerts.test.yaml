@@ -323,6 +323,30 @@ tests:
         exp_samples:
           - {labels: '{alertname="EtcdCertificateExpiring",namespace="n",cluster="c"}', value: 1}
 
+  - name: a client keeps its old certificate
+    interval: 1m
+    input_series:
+      - {series: 'etcd_operator_outdated_clients{namespace="n",cluster="c"}', values: 1x70}
+      - {series: 'etcd_operator_outdated_clients{namespace="n",cluster="reloads"}', values: 1x20 0x50}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="EtcdClientCertificatesOutdated",alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="c"}', value: 1}
+
+  - name: the deadline for clients is less than a week away
+    interval: 1m
+    input_series:
+      - *operator
+      - series: 'etcd_operator_client_restart_timestamp_seconds{namespace="n",cluster="c"}'
+        values: 605370x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m}
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="EtcdClientsNeedRestart",namespace="n",cluster="c"}', value: 1}
+
   - name: a spec file is rejected
     interval: 1m
     input_series:

@@ -151,6 +151,16 @@ import Testing
         status.restores = [restore]
         status.warnings = ["w"]
         status.tls = TLSStatus(mode: .auto, expiresAt: noon, rotation: "r")
+        status.tls?.restartClientsBy = noon
+        status.tls?.clients = [
+            OutdatedClient(
+                name: "n",
+                addresses: ["a"],
+                reason: .oldCA,
+                notAfter: noon,
+                connected: true
+            )
+        ]
         status.auth = AuthStatus(enabled: true, managed: true)
         var standby = StandbyStatus(source: "prod/orders")
         (standby.backup, standby.revision, standby.lagSeconds) = ("full-1", 7, 3)

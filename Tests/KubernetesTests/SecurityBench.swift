@@ -106,7 +106,7 @@ struct SecurityBench {
     func reconcile() async throws -> CertificateObservation? {
         await runtime.maintain(record)
         try await runtime.refresh()
-        return await certificates.reconcile(record, at: Self.now)
+        return await certificates.reconcile(record, clients: nil, at: Self.now)
     }
 
     /// Issues certificates, and records that the member runs with them.

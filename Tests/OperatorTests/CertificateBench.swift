@@ -19,6 +19,8 @@ final class CertificateBench {
     let cluster: ClusterDirectory
     var record: ClusterRecord
     var now = CertificateBench.start
+    /// What each member reports of its clients.
+    var report = ClientSurvey.Report.clients([], uptime: .seconds(3600))
     private var manager: CertificateManager
 
     init(
@@ -52,7 +54,9 @@ final class CertificateBench {
 
     @discardableResult
     func reconcile() async throws -> CertificateObservation {
-        let observed = await manager.reconcile(record, at: Timestamp(seconds: now))
+        let reports = Dictionary(uniqueKeysWithValues: record.members.map { ($0.name, report) })
+        let survey = ClientSurvey(takenAt: Timestamp(seconds: now), reports: reports)
+        let observed = await manager.reconcile(record, clients: survey, at: survey.takenAt)
         return try #require(observed)
     }
 

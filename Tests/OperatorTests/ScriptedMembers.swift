@@ -64,6 +64,11 @@ final class ScriptedMembers: Members {
         return urls.map { look($0, list) }
     }
 
+    func surveyClients(
+        at urls: [String],
+        reconnect: ClientSurvey.Reconnect
+    ) async -> [ClientSurvey.Report] { urls.map { _ in .unsupported } }
+
     func greet(_ urls: [String]) async -> [Probe] { await look(at: urls).map(\.probe) }
 
     func list(from url: String) async throws(MemberError) -> MemberList {

@@ -11,6 +11,11 @@ struct SilentMembers: Members {
         urls.map { _ in MemberLook(probe: Probe(.unreachable, message: "connection refused")) }
     }
 
+    func surveyClients(
+        at urls: [String],
+        reconnect: ClientSurvey.Reconnect
+    ) async -> [ClientSurvey.Report] { urls.map { _ in .unsupported } }
+
     func greet(_ urls: [String]) async -> [Probe] { await look(at: urls).map(\.probe) }
 
     func list(from url: String) async throws(MemberError) -> MemberList { throw Self.silence }

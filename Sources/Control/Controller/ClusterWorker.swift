@@ -49,6 +49,7 @@ package actor ClusterWorker {
     var unstartedSeeds: Set<String> = []
     private var consecutiveFailures = 0
     private var lastAuth: AuthObservation?
+    private var clientSurvey: ClientSurvey?
 
     /// - Parameters:
     ///   - executor: The worker observes and reports through the executor's ports.
@@ -180,6 +181,13 @@ package actor ClusterWorker {
             await reportStatus(&observed.seen, plan, spec, failure: failure)
             await runBackupJobs(plan, observed.seen)
             await manageUsers(observed.seen)
+            // Steps may have stopped a member, and the next ones must not wait for a survey.
+            if plan.steps.isEmpty {
+                clientSurvey = await executor.members.surveyClients(
+                    observed.seen,
+                    last: clientSurvey
+                )
+            }
         }
         commands.respond(
             plan,
@@ -218,7 +226,11 @@ package actor ClusterWorker {
 
         // First, because the probes need the operator's certificate.
         if case .read(let known) = record {
-            seen.certificates = await executor.certificates?.reconcile(known, at: now.wall)
+            seen.certificates = await executor.certificates?.reconcile(
+                known,
+                clients: clientSurvey,
+                at: now.wall
+            )
         }
         if let jump = observer.history.clockJump(at: now) { await reporter.reportClockJump(jump) }
         var report = await observer.observe(

@@ -1,5 +1,6 @@
 import ClusterAPI
 import PKI
+import Planning
 
 /// A cluster's CAs and the stage of their rotation. Its changes are pure decisions, apart from the
 /// randomness of new keys.
@@ -8,7 +9,8 @@ import PKI
 /// 2. `retired` is not empty: certificates come from the new issuer, and old ones still work.
 /// 3. `isDroppingTrust`: members stop trusting the old CAs.
 ///
-/// A stage ends a grace period after all members have finished it.
+/// A stage ends a grace period after all members have finished it. Stage 2 also waits for clients,
+/// as `ClientImpact` decides.
 struct AuthorityState: Hashable, Sendable, Codable {
     /// What the spec asks for.
     enum Goal {
@@ -24,11 +26,22 @@ struct AuthorityState: Hashable, Sendable, Codable {
     private var finishedAt: Int64?
     /// The last value of `spec.tls.rotateCA` that was acted on.
     private var request: String?
+    /// The current client CA signed by the previous one, then that one signed by its predecessor,
+    /// and so on. Members send them with their certificate, for clients that have an old `ca.crt`.
+    /// They make no member trust an old CA.
+    private(set) var crossSigned: [String]?
+    /// `providedSerialNumbers` of the last few issuers. Connections outlast their certificates.
+    private var formerSerialNumbers: [String]?
+    /// Applications' renewed certificates, by common name, until the old ones have expired.
+    private var renewals: [String: CertificateChanges.Replacement]?
 
     /// A grace period ends this many seconds before the current certificates stop working.
     private static let margin: Int64 = 86400
+    /// TLS libraries limit the length of a chain.
+    private static let maxCrossSigned = 4
 
-    init(_ issuer: Issuer, _ needs: CertificateNeeds) {
+    init(_ issuer: Issuer, _ needs: CertificateNeeds, crossSigned: [String]? = nil) {
+        self.crossSigned = crossSigned
         current = issuer
         request = needs.rotationRequest
     }
@@ -48,7 +61,7 @@ struct AuthorityState: Hashable, Sendable, Codable {
             let issuer = Issuer.provided(certificates: certificates)
             if issuer.trust.subtracting(current.trust).isEmpty {
                 // Members trust its CAs already, as after a renewal.
-                replaceCurrent(with: issuer, at: now)
+                try replaceCurrent(with: issuer, at: now)
             } else {
                 next = issuer
             }
@@ -74,8 +87,10 @@ struct AuthorityState: Hashable, Sendable, Codable {
         _ needs: CertificateNeeds,
         issued: IssuedCertificates?,
         isFinished: Bool,
+        mayDropOldCA: Bool,
         now: Int64
-    ) {
+    ) throws(PKIError) {
+        defer { forgetExpired(at: now) }
         guard isRotating else { return }
         guard needs.isInUse else {
             self = AuthorityState(next ?? current, needs)
@@ -88,35 +103,91 @@ struct AuthorityState: Hashable, Sendable, Codable {
             let left = current.deadline(issued, at: now) - now
             // Once the current certificates have stopped working, waiting protects no connection.
             if left <= 0 || hasWaited || (isFinished && left <= Self.margin) {
-                replaceCurrent(with: next, at: now)
+                try replaceCurrent(with: next, at: now)
                 finishedAt = nil
             }
         } else if !retired.isEmpty {
-            if hasWaited { (retired, isDroppingTrust, finishedAt) = (Trust(), true, nil) }
+            if isFinished, mayDropOldCA {
+                (retired, isDroppingTrust, finishedAt) = (Trust(), true, nil)
+            }
         } else if isFinished {
             (isDroppingTrust, finishedAt) = (false, nil)
         }
     }
 
-    /// The stage of a rotation, for the status; nil if there is none.
-    func rotation(gracePeriod: Int64) -> String? {
-        guard isRotating else { return nil }
-        let stage: String
-        if next != nil {
-            stage = "stage 1 of 3: the old and the new CA are trusted"
-        } else if !retired.isEmpty {
-            stage = "stage 2 of 3: certificates come from the new CA"
-        } else {
-            stage = "stage 3 of 3: the old CA is being dropped"
-        }
-        guard let finishedAt else { return "CA rotation, \(stage); waiting for all members" }
-        let end = Timestamp(seconds: finishedAt + gracePeriod)
-        return "CA rotation, \(stage); update clients before \(end)"
+    mutating func note(_ renewed: [String: CertificateChanges.Replacement]) {
+        guard !renewed.isEmpty else { return }
+        // A certificate is renewed again if its new files could not be written.
+        renewals = (renewals ?? [:]).merging(renewed) { $0.worksUntil == $1.worksUntil ? $0 : $1 }
     }
 
-    private mutating func replaceCurrent(with issuer: Issuer, at now: Int64) {
+    /// What clients have to follow.
+    func changes(
+        gracePeriod: Int64,
+        issued: IssuedCertificates?,
+        at now: Int64
+    ) -> CertificateChanges {
+        var changes = CertificateChanges()
+        changes.rotation = rotation(gracePeriod: gracePeriod, issued: issued, at: now)
+        changes.renewals = renewals ?? [:]
+        changes.ownNames = [Purpose.operator.commonName, Purpose.server.commonName]
+        changes.ownSerialNumbers = Set(current.providedSerialNumbers + (formerSerialNumbers ?? []))
+        if let oldest = crossSigned?.last.flatMap({ try? Certificate(pem: $0) }) {
+            var end = Timestamp(seconds: oldest.notAfter)
+            if next != nil, crossSigned?.count == Self.maxCrossSigned {
+                end = min(end, changes.rotation?.graceEnd ?? end)
+            }
+            // Certificates are backdated by an hour.
+            changes.oldestTrust = .init(
+                at: Timestamp(seconds: oldest.notBefore + 3600),
+                worksUntil: end
+            )
+        }
+        return changes
+    }
+
+    private func rotation(
+        gracePeriod: Int64,
+        issued: IssuedCertificates?,
+        at now: Int64
+    ) -> CertificateChanges.Rotation? {
+        guard isRotating else { return nil }
+        var rotation = CertificateChanges.Rotation(retired.isEmpty ? .dropping : .reissuing)
+        var end = finishedAt.map { $0 + gracePeriod }
+        let old = retired.clientAuthorities(besides: current.trust)
+        rotation.oldAuthorities = Set(old.map(\.keyID))
+        rotation.waitLimit = old.map { Timestamp(seconds: $0.notAfter - Self.margin) }.max()
+        rotation.concernsClients = !old.isEmpty
+        rotation.isCrossSigned = old.count <= crossSigned?.count ?? 0
+        if let next {
+            rotation.stage = .trusting
+            end = end.map { min($0, current.deadline(issued, at: now) - Self.margin) }
+            if !next.trust.clientAuthorities(besides: current.trust).isEmpty {
+                rotation.concernsClients = true
+                if !current.canCrossSign(next) { rotation.isCrossSigned = false }
+            }
+        }
+        rotation.graceEnd = end.map { Timestamp(seconds: $0) }
+        return rotation
+    }
+
+    /// Some clients reject a chain with an expired certificate, even one that they do not need.
+    private mutating func forgetExpired(at now: Int64) {
+        let valid = (crossSigned ?? []).prefix {
+            now < (try? Certificate(pem: $0))?.notAfter ?? now
+        }
+        crossSigned = valid.isEmpty ? nil : Array(valid)
+        renewals = renewals?.filter { now < $0.value.worksUntil.seconds }
+        if renewals?.isEmpty == true { renewals = nil }
+    }
+
+    private mutating func replaceCurrent(with issuer: Issuer, at now: Int64) throws(PKIError) {
         next = nil
         guard issuer != current else { return }
+        let earlier = (crossSigned ?? []).prefix(Self.maxCrossSigned - 1)
+        crossSigned = try current.crossSign(issuer).map { [$0] + earlier }
+        let former = (current.providedSerialNumbers + (formerSerialNumbers ?? [])).prefix(1_000)
+        formerSerialNumbers = former.isEmpty ? nil : Array(former)
         let dropped = current.trust.subtracting(issuer.trust).unexpired(at: now)
         if !dropped.isEmpty { finishedAt = nil }
         retired = retired.union(dropped).subtracting(issuer.trust)

@@ -27,6 +27,11 @@ package actor CertificateManager: Certificates {
     private var decided: (inputs: Inputs, at: Int64, defect: String?)?
     /// The state whose certificates all members and clients had after the last reconcile.
     private var delivered: AuthorityState?
+    /// What `state` means for clients.
+    private var changes = CertificateChanges()
+    private var survey: ClientSurvey?
+    /// Renewals that the next reconcile stores.
+    private var renewals: [String: CertificateChanges.Replacement] = [:]
 
     /// In seconds.
     private static let decisionLifetime: Int64 = 60
@@ -38,6 +43,7 @@ package actor CertificateManager: Certificates {
 
     package func reconcile(
         _ record: ClusterRecord,
+        clients: ClientSurvey?,
         at now: Timestamp
     ) async -> CertificateObservation? {
         guard record.usesTLS, let spec = record.tlsSpec else {
@@ -46,6 +52,7 @@ package actor CertificateManager: Certificates {
             if issued != nil, (try? await delivery.removeFiles(besides: [])) != nil { issued = nil }
             return nil
         }
+        survey = clients
         var problems: [String] = []
         var isCurrent = false
         do throws(OperatorError) {
@@ -57,11 +64,13 @@ package actor CertificateManager: Certificates {
         let isComplete = await distribute(record, &problems)
         delivered = isCurrent && isComplete ? state : nil
         let isUsable = issued?.clients != nil
+        let impact = impact(of: changes, record, spec, at: now)
         return CertificateObservation(
             trustHash: isUsable ? issued?.trust.hash : nil,
             problem: problems.first,
             expiresAt: expiry.map { Timestamp(seconds: $0) },
-            rotation: state?.rotation(gracePeriod: spec.caGracePeriod.components.seconds)
+            rotation: impact.rotationSummary,
+            clients: impact.advice
         )
     }
 
@@ -73,7 +82,7 @@ package actor CertificateManager: Certificates {
         // The member may have been added since the last reconcile.
         var problem: String?
         if issued?.members[member.name] == nil {
-            problem = await reconcile(record, at: now)?.problem
+            problem = await reconcile(record, clients: survey, at: now)?.problem
         }
         guard let files = issued?.files(of: member.name) else {
             return "a certificate for \(member.name)" + (problem.map { " (\($0))" } ?? "")
@@ -105,6 +114,7 @@ package actor CertificateManager: Certificates {
             for case let issuer? in [state.current, state.next] where leaf == nil {
                 leaf = try issuer.leaf(for: request, held: old, lead: lead, at: now.seconds)
             }
+            noteRenewal(from: old, to: leaf, lead: lead, at: now.seconds)
         } catch {
             throw OperatorError(.state, "cannot issue a certificate for \(user): \(error)")
         }
@@ -133,7 +143,7 @@ package actor CertificateManager: Certificates {
         }
         inputs.authority = try await store.load(.authority)
         if spec.mode == .provided { inputs.provided = await read(spec) }
-        if let decided, decided.inputs == inputs, state?.isRotating != true,
+        if let decided, decided.inputs == inputs, state?.isRotating != true, renewals.isEmpty,
             (0..<Self.decisionLifetime).contains(now - decided.at)
         {
             return decided.defect
@@ -143,14 +153,17 @@ package actor CertificateManager: Certificates {
         let (goal, defect) = Self.goal(inputs, at: now)
         let stored: AuthorityState? = try CertificateDocument.authority.decode(inputs.authority)
         let changed: AuthorityState?
+        let noted = renewals
         do throws(PKIError) {
-            changed = try decide(stored, goal, record, needs, at: now)
+            changed = try decide(stored, goal, record, spec, needs, at: now)
         } catch {
             throw OperatorError(.state, "cannot create a CA: \(error)")
         }
         if let changed {
             if changed != stored { inputs.authority = try await save(changed) }
             state = changed
+            renewals = renewals.filter { noted[$0.key] != $0.value }
+            changes = changed.changes(gracePeriod: needs.gracePeriod, issued: issued, at: now)
             inputs.issued = try await issue(by: changed, inputs, at: now)
         }
         decided = (inputs, now, defect)
@@ -177,6 +190,7 @@ package actor CertificateManager: Certificates {
         _ stored: AuthorityState?,
         _ goal: AuthorityState.Goal?,
         _ record: ClusterRecord,
+        _ spec: ClusterSpec.TLS,
         _ needs: CertificateNeeds,
         at now: Int64
     ) throws(PKIError) -> AuthorityState? {
@@ -185,14 +199,47 @@ package actor CertificateManager: Certificates {
             changed = stored
         } else if issued != nil || goal != nil {
             // Without certificates in use, the issuer that `aim` chooses takes over at once.
-            changed = AuthorityState(.lost(trust: issued?.trust ?? Trust()), needs)
+            changed = AuthorityState(
+                .lost(trust: issued?.trust ?? Trust()),
+                needs,
+                crossSigned: issued?.crossSigned
+            )
         } else {
             return nil
         }
         if let goal { try changed.aim(at: goal, needs, now: now) }
         let isFinished = changed == delivered && record.allMembersTrust(changed.trust.hash)
-        changed.advance(needs, issued: issued, isFinished: isFinished, now: now)
+        changed.note(renewals)
+        let pending = changed.changes(gracePeriod: needs.gracePeriod, issued: issued, at: now)
+        let clients = impact(of: pending, record, spec, at: Timestamp(seconds: now))
+        try changed.advance(
+            needs,
+            issued: issued,
+            isFinished: isFinished,
+            mayDropOldCA: clients.mayDropOldCA,
+            now: now
+        )
         return changed
+    }
+
+    private func impact(
+        of changes: CertificateChanges,
+        _ record: ClusterRecord,
+        _ spec: ClusterSpec.TLS,
+        at now: Timestamp
+    ) -> ClientImpact {
+        ClientImpact(changes, survey, members: record.members.map(\.name), spec: spec, now: now)
+    }
+
+    /// Remembers an application's certificate that was replaced because it is about to expire.
+    private func noteRenewal(from old: Leaf?, to new: Leaf?, lead: Int64, at now: Int64) {
+        guard let old, let new, old != new, let held = try? Certificate(pem: old.pair.certificate),
+            now >= held.renewalTime(lead: lead)
+        else { return }
+        renewals[held.commonName] = .init(
+            at: Timestamp(seconds: now),
+            worksUntil: Timestamp(seconds: held.notAfter)
+        )
     }
 
     /// Returns the document as it is stored now.
@@ -213,6 +260,12 @@ package actor CertificateManager: Certificates {
         }
         let bytes = try CertificateDocument.issued.encode(wanted)
         if bytes != inputs.issued { try await store.save(bytes, as: .issued) }
+        noteRenewal(
+            from: issued?.application,
+            to: wanted.application,
+            lead: inputs.needs.lead,
+            at: now
+        )
         if wanted != issued { use(wanted) }
         return bytes
     }

@@ -22,6 +22,8 @@ struct IssuedCertificates: Hashable, Sendable, Codable {
     let gateway: Leaf?
     /// By name. A member is absent while no valid certificate can be had for it.
     let members: [String: Member]
+    /// `AuthorityState.crossSigned`.
+    let crossSigned: [String]?
 
     /// The certificates that the state calls for. Held ones are kept unless they are due for
     /// renewal, invalid, damaged, from another CA or for other names.
@@ -51,6 +53,7 @@ struct IssuedCertificates: Hashable, Sendable, Codable {
         let client = try leaf(LeafRequest.operator, held?.operator)
         let application = try leaf(LeafRequest.application, held?.application)
         gateway = try leaf(LeafRequest.gateway, held?.gateway)
+        crossSigned = state.crossSigned
         self.trust = trust
         self.operator = client
         self.application = application
@@ -87,10 +90,12 @@ struct IssuedCertificates: Hashable, Sendable, Codable {
     /// The CAs come first, so that a member never has a certificate whose CA it lacks.
     func files(of name: String) -> [CertificateFile]? {
         guard let member = members[name] else { return nil }
+        let chain = member.server.pair.certificate + (crossSigned ?? []).joined()
+        let server = KeyPair(certificate: chain, key: member.server.pair.key)
         return [
             CertificateFile(name: "client-ca.pem", content: trust.bundle(for: .server)),
             CertificateFile(name: "peer-ca.pem", content: trust.bundle(for: .peer)),
-            CertificateFile(name: "server.pem", content: member.server.pair.combined),
+            CertificateFile(name: "server.pem", content: server.combined),
             CertificateFile(name: "peer.pem", content: member.peer.pair.combined),
         ]
     }

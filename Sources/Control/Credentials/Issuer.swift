@@ -14,7 +14,11 @@ enum Issuer: Hashable, Sendable, Codable {
 
     /// New CAs. The time in their names tells them from their predecessors.
     static func create(at now: Int64) throws(PKIError) -> Issuer {
-        let client = try CertificateAuthority.create(name: "etcd client CA \(now)", now: now)
+        let client = try CertificateAuthority.create(
+            name: "etcd client CA \(now)",
+            now: now,
+            signsAuthorities: true
+        )
         let peer = try CertificateAuthority.create(name: "etcd peer CA \(now)", now: now)
         return .own(
             client: KeyPair(certificate: client.certificate, key: client.key),
@@ -39,6 +43,29 @@ enum Issuer: Hashable, Sendable, Codable {
             return certificate.matches(key: pair.key) ? certificate : nil
         }
         return intact.count == 2 ? intact : []
+    }
+
+    /// False for the client CAs of early releases, whose path length is 0.
+    func canCrossSign(_ successor: Issuer) -> Bool {
+        guard case .own = successor else { return false }
+        return ownAuthorities.first?.signsAuthorities == true
+    }
+
+    /// The successor's client CA, signed by this one; nil if that is not possible.
+    func crossSign(_ successor: Issuer) throws(PKIError) -> String? {
+        guard canCrossSign(successor), case .own(let old, _) = self,
+            case .own(let new, _) = successor
+        else { return nil }
+        let authority = try CertificateAuthority(certificate: old.certificate, key: old.key)
+        return try authority.crossSign(new.certificate)
+    }
+
+    /// Of the provided certificates that the operator and its agents connect with.
+    var providedSerialNumbers: [String] {
+        guard case .provided(let certificates) = self else { return [] }
+        return [certificates.operator, certificates.server].compactMap {
+            try? Certificate(pem: $0.certificate).serialNumber
+        }
     }
 
     var isDamaged: Bool {

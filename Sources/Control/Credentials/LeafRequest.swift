@@ -16,11 +16,7 @@ struct LeafRequest: Hashable, Sendable {
     static let application = LeafRequest(purpose: .application, host: nil, names: [])
     static let gateway = LeafRequest(purpose: .gateway, host: nil, names: [])
 
-    /// etcd takes the common name as a user name. `etcdctl user add` splits its argument at a
-    /// colon, so no user gets this name by accident.
-    var commonName: String {
-        user ?? (purpose == .gateway ? "" : "etcd-operator:\(purpose.rawValue)")
-    }
+    var commonName: String { user ?? purpose.commonName }
 
     /// etcd's gateway dials its own member with the server certificate.
     var usages: [CertificateAuthority.Usage] { host == nil ? [.client] : [.server, .client] }

@@ -9,6 +9,10 @@ enum Purpose: String, Hashable, Sendable {
     /// For clients of the JSON gateway, which refuses a certificate that has a common name.
     case gateway
 
+    /// etcd takes the common name as a user name. `etcdctl user add` splits its argument at a
+    /// colon, so no user gets this name by accident.
+    var commonName: String { self == .gateway ? "" : "etcd-operator:\(rawValue)" }
+
     /// What a certificate must allow.
     var requiredUsages: [CertificateAuthority.Usage] {
         switch self {
@@ -31,6 +35,12 @@ struct Trust: Hashable, Sendable, Codable {
     }
 
     var isEmpty: Bool { client.isEmpty && peer.isEmpty }
+
+    /// The client CAs with a key that none in `other` has.
+    func clientAuthorities(besides other: Trust) -> [Certificate] {
+        let keys = other.client.compactMap { try? Certificate(pem: $0).keyID }
+        return client.compactMap { try? Certificate(pem: $0) }.filter { !keys.contains($0.keyID) }
+    }
 
     var hash: String {
         let text = bundle(for: .server) + "\n\n" + bundle(for: .peer)

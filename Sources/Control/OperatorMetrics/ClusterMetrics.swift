@@ -121,6 +121,12 @@ package enum ClusterMetrics {
         Metric("certificate_expiry_timestamp_seconds", "Earliest expiry of a certificate in use.") {
             one($0.status.tls?.expiresAt?.seconds)
         },
+        Metric("outdated_clients", "Clients that must load a new certificate.") { seen in
+            one(seen.status.tls.map { Int64($0.clients?.count ?? 0) })
+        },
+        Metric("client_restart_timestamp_seconds", "When clients with old files are cut off.") {
+            one($0.status.tls?.restartClientsBy?.seconds)
+        },
     ]
 
     private static let plans: [Metric] = [

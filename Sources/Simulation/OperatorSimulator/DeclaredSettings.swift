@@ -24,8 +24,8 @@ struct DeclaredSettings: Hashable {
 
     enum TLS: String, CaseIterable {
         case off = "{}"
-        case on = "{ mode: Auto }"
-        case withPlaintext = "{ mode: Auto, client: { allowPlaintext: true } }"
+        case on = "{ mode: Auto, caGracePeriod: 20s }"
+        case withPlaintext = "{ mode: Auto, caGracePeriod: 20s, client: { allowPlaintext: true } }"
     }
 
     /// The engine that no cluster may have: it is not of the version that the spec says.

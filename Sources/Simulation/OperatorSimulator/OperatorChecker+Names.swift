@@ -22,6 +22,7 @@ extension OperatorChecker {
     static let unasked = "no cluster is deleted unless somebody asks (10)"
     static let sharing = "one operator for one directory"
     static let alarm = "CORRUPT stands while its cause does (19)"
+    static let cutOff = "a CA rotation cuts no client off unannounced"
     static let convergence = "convergence"
     static let once = "a restore is carried out once (1)"
     static let target = "a restore brings what was asked for (2)"
@@ -32,7 +33,7 @@ extension OperatorChecker {
 
 extension OperatorChecker {
     static let allNames: [String] = [
-        loss, end, beginning, twins, quorum, single, used, needed, deletion, haste, consent,
+        cutOff, loss, end, beginning, twins, quorum, single, used, needed, deletion, haste, consent,
         obedience, repetition, trial, timing, engine, admission, hibernation, pause, unasked,
         sharing, alarm, convergence, once, target, safety, revisions, addresses,
     ]

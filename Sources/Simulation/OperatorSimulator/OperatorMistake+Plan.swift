@@ -116,9 +116,9 @@ extension OperatorMistake {
         case .purgesAnything:
             guard let space = seen.space, let trash = space.trash.first else { break }
             return act([.purge(data: trash.path)])
-        case .abandonsPorts, .dropsUndecided, .deletesTrash, .ignoresLocks, .sharesDirectory,
-            .forgetsSync,
-            .losesLastWrite, .trustsPrograms, .bringsLess, .dropsSafetyBackup, .reusesRevisions:
+        case .dropsUndecided, .deletesTrash, .ignoresLocks, .sharesDirectory, .forgetsSync,
+            .dropsCAEarly, .losesLastWrite, .trustsPrograms, .bringsLess, .dropsSafetyBackup,
+            .reusesRevisions, .abandonsPorts:
             break
         case .repeatsRestore:
             guard case .read(let record) = seen.record, record.recovery == nil,

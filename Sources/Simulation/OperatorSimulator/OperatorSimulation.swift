@@ -125,6 +125,7 @@ package final class OperatorSimulation {
         guard let record = world.record, record.phase == .bootstrapped, record.recovery == nil,
             world.status?.phase == "Running"
         else { return "the cluster is not Running, or a bootstrap or recovery is in progress" }
+        if let rotation = world.status?.tls?.rotation { return rotation }
         guard world.alarms.isEmpty else { return "an alarm is active" }
         // The only member has nobody to get its data from.
         guard world.withoutDatabase.isEmpty || replicas.count == 1 else {

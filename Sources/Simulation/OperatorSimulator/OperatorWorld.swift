@@ -37,7 +37,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var unreadableFolder: String?
     var isFull = false
     var lacksCertificates = false
-    var caRotations = 0
+    lazy var rotation = SimulatedRotation(self)
     /// Data directories of members that the operator cannot reach.
     var deaf: Set<String> = []
     /// Data directories of members that their peers cannot reach.

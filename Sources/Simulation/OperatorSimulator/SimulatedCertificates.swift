@@ -11,10 +11,14 @@ final class SimulatedCertificates: Certificates, @unchecked Sendable {  // becau
         self.world = world
     }
 
-    func reconcile(_ record: ClusterRecord, at now: Timestamp) async -> CertificateObservation? {
-        guard record.usesTLS else { return nil }
+    func reconcile(
+        _ record: ClusterRecord,
+        clients: ClientSurvey?,
+        at now: Timestamp
+    ) async -> CertificateObservation? {
+        guard record.usesTLS, let spec = record.tlsSpec else { return nil }
         if world.lacksCertificates { return CertificateObservation(problem: Self.problem) }
-        return CertificateObservation(trustHash: "ca-\(world.caRotations)")
+        return world.rotation.reconcile(record, spec, clients, at: now)
     }
 
     func files(
@@ -43,7 +47,7 @@ extension OperatorWorld {
         guard let record, record.usesTLS, record.accepted.spec.settings.extraArgs.isEmpty else {
             return false
         }
-        caRotations += 1
+        rotation.begin()
         run?.ring()
         return true
     }

@@ -37,6 +37,18 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         return looks
     }
 
+    func surveyClients(
+        at urls: [String],
+        reconnect: ClientSurvey.Reconnect
+    ) async -> [ClientSurvey.Report] {
+        urls.map { url in
+            guard look(at: url).probe.isServing, let process = world.listener(url) else {
+                return .failed("no response")
+            }
+            return world.rotation.report(of: process, reconnect)
+        }
+    }
+
     func greet(_ urls: [String]) async -> [Probe] {
         if !urls.isEmpty { await world.delay() }
         let probes = urls.map { look(at: $0).probe }

@@ -38,6 +38,8 @@ package enum OperatorMistake: String, Sendable, CaseIterable {
     case leaps
     /// The other engine is launched on a member's data.
     case swapsEngine
+    /// A CA rotation does not wait for clients.
+    case dropsCAEarly
 
     /// Whatever is in the trash goes as soon as space is short.
     case purgesAnything

@@ -69,6 +69,7 @@ extension EndToEndTests {
                 try await loaded.settle(as: LoadedCluster.names(0, 1, 2))
                 let new = try await loaded.saveCredentials(as: "new")
                 #expect(try await loaded.admits(new))
+                #expect(try await loaded.admits([old[0], new[1], new[2]]))
                 #expect(try await !loaded.admits([new[0], old[1], old[2]]))
             }
         }

@@ -58,6 +58,8 @@ extension ClusterSpec {
         package var rotateCA: String?
         /// How long clients get for each stage of a CA rotation.
         package var caGracePeriod = Duration.seconds(7 * 86_400)
+        /// False lets a rotation drop the old CA while clients still depend on it.
+        package var waitForClients: Bool?
         package var client = Client()
         package var provided = Provided()
 

@@ -15,5 +15,11 @@ extension EtcdCluster {
             "How long clients get to update their files in each of the first two stages of a CA "
                 + "rotation. Defaults to 7d."
         ),
+        .boolean(
+            "spec.tls.waitForClients",
+            optional: \.spec.tls.waitForClients,
+            "Set to false after a leak, so that a CA rotation drops the old CA even if that cuts "
+                + "off clients in status.tls.clients. Defaults to true."
+        ),
     ]
 }

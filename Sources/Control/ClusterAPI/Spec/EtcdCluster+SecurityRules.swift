@@ -74,13 +74,10 @@ extension EtcdCluster {
         needs(.auto, "spec.tls.rotateBefore"),
         needs(.auto, "spec.tls.extraNames"),
         needs(.auto, "spec.tls.rotateCA"),
-        ignored("spec.tls.caGracePeriod", dependingOn: [mode]) { subject in
-            subject.cluster.spec.tls.isEnabled ? nil : unless(mode, is: "Auto or Provided")
-        },
+        needsTLS("spec.tls.caGracePeriod"),
+        needsTLS("spec.tls.waitForClients"),
         needs(.provided, "spec.tls.provided"),
-        ignored("spec.tls.client", dependingOn: [mode]) { subject in
-            subject.cluster.spec.tls.isEnabled ? nil : unless(mode, is: "Auto or Provided")
-        },
+        needsTLS("spec.tls.client"),
         ignored(passwordPath, dependingOn: ["spec.auth.enabled"]) { subject in
             subject.cluster.spec.auth.enabled == true
                 ? nil : unless("spec.auth.enabled", is: "true")
@@ -91,6 +88,12 @@ extension EtcdCluster {
             return subject.cluster.plaintextWarning(reaching: address)
         },
     ]
+
+    private static func needsTLS(_ path: String) -> Rules.Element {
+        ignored(path, dependingOn: [mode]) { subject in
+            subject.cluster.spec.tls.isEnabled ? nil : unless(mode, is: "Auto or Provided")
+        }
+    }
 
     /// The warning for members that listen beyond loopback; nil if all clients need TLS or a login.
     func plaintextWarning(reaching place: String) -> String? {

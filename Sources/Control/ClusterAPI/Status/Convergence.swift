@@ -100,6 +100,7 @@ extension EtcdCluster {
         "spec.tls.extraNames": .live,
         "spec.tls.rotateCA": .live,
         "spec.tls.caGracePeriod": .live,
+        "spec.tls.waitForClients": .live,
         "spec.tls.client": .rolling,
         "spec.tls.provided": .live,
         "spec.auth": .live,

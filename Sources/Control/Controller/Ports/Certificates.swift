@@ -6,8 +6,10 @@ package protocol Certificates: Sendable {
     /// Issues, renews, rotates and delivers to every member. Runs before each observation, needs no
     /// quorum, and is cheap when nothing is due.
     ///
+    /// - Parameter clients: The last survey, without which a rotation does not drop the old CA.
     /// - Returns: Nil if the cluster uses no TLS.
-    func reconcile(_ record: ClusterRecord, at now: Timestamp) async -> CertificateObservation?
+    func reconcile(_ record: ClusterRecord, clients: ClientSurvey?, at now: Timestamp) async
+        -> CertificateObservation?
 
     /// Delivers one member's files just before it starts with TLS, so that it never runs with
     /// older CAs than its recorded configuration says.

@@ -11,6 +11,13 @@ package protocol Members: Sendable {
     /// Probes unmanaged members, without sending credentials.
     func greet(_ urls: [String]) async -> [Probe]
 
+    /// Asks members concurrently for their clients' certificates. The results are in the order of
+    /// the URLs.
+    func surveyClients(
+        at urls: [String],
+        reconnect: ClientSurvey.Reconnect
+    ) async -> [ClientSurvey.Report]
+
     /// Whether the first of these members that can decide it refuses a read without credentials.
     /// Nil if none can.
     func requiresAuthentication(at urls: [String]) async -> Bool?

@@ -69,13 +69,15 @@ extension ClusterWorker {
         if url == nil {
             sourceUsers = seen.users.valid.map(\.name).filter { record.sourceManages(user: $0) }
         }
+        var certificates = seen.certificates
+        certificates?.clients = ClientAdvice()
         let inputs = UserState.Inputs(
             users: seen.users.all.map(\.withoutStatus),
             isComplete: seen.users.isComplete,
             withdrawn: seen.users.withdrawn,
             clusterID: record.clusterID,
             isEnabled: seen.auth?.isEnabled,
-            certificates: seen.certificates,
+            certificates: certificates,
             endpoints: state.ports.store.endpoints(of: record),
             sourceUsers: sourceUsers
         )

@@ -11,17 +11,20 @@ package struct CertificateObservation: Hashable, Sendable {
     package var expiresAt: Timestamp?
     /// A CA rotation in progress, as a sentence.
     package var rotation: String?
+    package var clients: ClientAdvice
 
     package init(
         trustHash: String? = nil,
         problem: String? = nil,
         expiresAt: Timestamp? = nil,
-        rotation: String? = nil
+        rotation: String? = nil,
+        clients: ClientAdvice = ClientAdvice()
     ) {
         self.trustHash = trustHash
         self.problem = problem
         self.expiresAt = expiresAt
         self.rotation = rotation
+        self.clients = clients
     }
 }
 

@@ -3,11 +3,16 @@ import ClusterAPI
 extension Observation {
     var tlsStatus: TLSStatus? {
         guard case .read(let record) = record, let tls = record.tlsSpec else { return nil }
-        return TLSStatus(
+        var status = TLSStatus(
             mode: tls.mode,
             expiresAt: certificates?.expiresAt,
             rotation: certificates?.rotation
         )
+        if let advice = certificates?.clients {
+            status.clients = advice.outdated.isEmpty ? nil : advice.outdated
+            status.restartClientsBy = advice.restartBy
+        }
+        return status
     }
 
     /// The condition `CertificatesValid`; nil if the cluster uses no TLS.

@@ -23,6 +23,6 @@ extension Observation {
                     + "empty or missing: \(usersInDoubt.joined(separator: ", "))"
             )
         }
-        return warnings
+        return warnings + (certificates?.clients.warnings ?? [])
     }
 }

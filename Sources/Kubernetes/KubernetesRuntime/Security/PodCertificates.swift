@@ -22,9 +22,12 @@ package struct PodCertificates: Certificates {
 
     package func reconcile(
         _ record: ClusterRecord,
+        clients: ClientSurvey?,
         at now: Timestamp
     ) async -> CertificateObservation? {
-        guard var observed = await manager.reconcile(record, at: now) else { return nil }
+        guard var observed = await manager.reconcile(record, clients: clients, at: now) else {
+            return nil
+        }
         // The rollout would keep that Pod, and stop a member that it then cannot start.
         if !record.hasMembersWithTLS, let name = record.members.map(\.name).first(where: isStuck) {
             observed.trustHash = nil

@@ -16,6 +16,11 @@ struct MembersPort: Members {
         return urls.map { examine($0) }
     }
 
+    func surveyClients(
+        at urls: [String],
+        reconnect: ClientSurvey.Reconnect
+    ) async -> [ClientSurvey.Report] { urls.map { _ in .unsupported } }
+
     func greet(_ urls: [String]) async -> [Probe] { urls.map { examine($0).probe } }
 
     private func examine(_ url: String) -> MemberLook {

@@ -1,0 +1,26 @@
+import ClusterAPI
+import Planning
+
+extension Members {
+    /// The last survey, or a new one if that is due. Nil if the cluster uses no TLS.
+    func surveyClients(_ seen: Observation, last: ClientSurvey?) async -> ClientSurvey? {
+        guard let advice = seen.certificates?.clients, case .read(let record) = seen.record else {
+            return nil
+        }
+        if let last, (.zero..<advice.surveyInterval).contains(seen.now.wall.since(last.takenAt)) {
+            return last
+        }
+        var survey = ClientSurvey(takenAt: seen.now.wall, reports: [:])
+        var serving: [ClusterRecord.Member] = []
+        for (member, observed) in zip(record.members, seen.members) {
+            if observed.probe.isServing {
+                serving.append(member)
+            } else {
+                survey.reports[member.name] = .failed("it is not serving")
+            }
+        }
+        let reports = await surveyClients(at: serving.map(\.clientURL), reconnect: advice.reconnect)
+        for (member, report) in zip(serving, reports) { survey.reports[member.name] = report }
+        return survey
+    }
+}

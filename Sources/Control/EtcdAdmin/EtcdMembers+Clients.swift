@@ -1,0 +1,52 @@
+import ClusterAPI
+import EtcdClient
+import EtcdProto
+import GRPC
+import NIOCore
+package import Planning
+
+extension EtcdMembers {
+    package func surveyClients(
+        at urls: [String],
+        reconnect: ClientSurvey.Reconnect
+    ) async -> [ClientSurvey.Report] {
+        await withTaskGroup(of: (Int, ClientSurvey.Report).self) { group in
+            for (index, url) in urls.enumerated() {
+                group.addTask { (index, await self.report(of: url, reconnect)) }
+            }
+            var reports: [(Int, ClientSurvey.Report)] = []
+            for await report in group { reports.append(report) }
+            return reports.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+    }
+
+    private func report(of url: String, _ reconnect: ClientSurvey.Reconnect) async
+        -> ClientSurvey.Report
+    {
+        var request = CertificatesRequest()
+        request.reconnect = reconnect.serialNumbers
+        request.minAgeMs = reconnect.minAge.components.seconds * 1000
+        do throws(EtcdClientError) {
+            let response = try await client(url).certificates(request, timeout: .seconds(2))
+            let uses = response.certificates.map(ClientSurvey.Use.init)
+            return .clients(uses, uptime: .milliseconds(response.uptimeMs))
+        } catch {
+            return error.status.code == .unimplemented ? .unsupported : .failed("\(error.status)")
+        }
+    }
+}
+
+extension ClientSurvey.Use {
+    fileprivate init(_ presented: PresentedCertificate) {
+        self.init()
+        name = presented.commonName.escapingControls()
+        address = presented.address
+        serialNumber = presented.serialNumber
+        authority = presented.authorityKeyID
+        notBefore = Timestamp(seconds: presented.notBefore)
+        notAfter = Timestamp(seconds: presented.notAfter)
+        firstAge = .milliseconds(presented.firstAgeMs)
+        lastAge = .milliseconds(presented.lastAgeMs)
+        if presented.connections == 0 { state = presented.draining > 0 ? .draining : .gone }
+    }
+}
