@@ -12,7 +12,7 @@ extension EndToEndTests {
     /// What earlier releases stored opens intact. `.ci/make-fixture` makes the archives and shows
     /// which keys were written at which revision.
     @Suite(.serialized) struct ReleaseFixtureTests {
-        static let releases = ["502078e", "0306a36", "10a1ba88"]
+        static let releases = ["502078e", "0306a36"] + ReleaseCaseTests.releases
 
         static func clusters(of release: String) -> [String] {
             ["plain", "encrypted"] + (release == "502078e" ? [] : ["secure"])
@@ -147,7 +147,39 @@ extension EndToEndTests {
     /// The current operator continues from each of the archives' `cases`, which have ports of their
     /// own.
     @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing)) struct ReleaseCaseTests {
-        static let releases = ["10a1ba88"]
+        static let releases = ["10a1ba88"] + releasesWithOrigins
+        /// They also build all members of a restore or standby at once.
+        static let releasesWithOrigins = ["55a1731c"]
+
+        @Test(arguments: releasesWithOrigins)
+        func `a stored standby with all members is promoted whole`(release: String) async throws {
+            let fixture = try await ReleaseFixture(release, case: "copies")
+            defer { fixture.directory.remove() }
+            try await fixture.withOperator {
+                try await eventually("the standby has caught up", within: .seconds(60)) {
+                    let standby = try fixture.status("copies")["standby"] as? [String: Any]
+                    return standby?["revision"] as? Int == 7
+                }
+                try await fixture.run("wait", "etcdcluster/copies", "--for=condition=Ready")
+                try fixture.edit("copies.yaml", replacing: "plain,", with: "plain, promote: true,")
+                try await fixture.awaitRestored("copies", incarnation: 1)
+                #expect(try fixture.memberNames("copies") == ["copies-0", "copies-1", "copies-2"])
+                let keys = try await fixture.keys(of: "copies")
+                #expect(keys == "greeting\ngrüß dich\nlast\nwrite\nleased\nyes\n")
+            }
+        }
+
+        @Test(arguments: releasesWithOrigins)
+        func `stored backups keep the origin of their timeline`(release: String) async throws {
+            let fixture = try await ReleaseFixture(release, case: "restored")
+            defer { fixture.directory.remove() }
+            try FileManager.default.removeItem(atPath: "\(fixture.home)/state")
+            let spec = "--filename=\(fixture.home)/specs/restored.yaml"
+            let latest = try await fixture.run("backup", "describe", "restored", "latest", spec)
+            #expect(latest.contains("restore undo from revision 2 of"), "\(latest)")
+            let value = try await fixture.run("backup", "cat", "restored", "latest", "later", spec)
+            #expect(value == "write\n")
+        }
 
         @Test(arguments: releases)
         func `a stored standby catches up from its staged data, and is promoted`(release: String)
@@ -256,9 +288,12 @@ extension EndToEndTests {
                 let recovery = try fixture.record(name)["recovery"] as? [String: Any]
                 let phase: String = recovery?["phase"] as? String ?? "preparing"
                 #expect(phase == name)
-                // Only `stopping` has three members. The test does not wait for others to join.
-                try fixture.edit("\(name).yaml", replacing: "replicas: 3", with: "replicas: 1")
-                let seed = name == "stopping" ? "stopping-3" : "\(name)-1"
+                // Only `stopping` has three members. The test does not wait for any to join.
+                let count = Self.releasesWithOrigins.contains(release) ? 3 : 1
+                let replicas = "replicas: \(count)"
+                try fixture.edit("\(name).yaml", replacing: "replicas: 3", with: replicas)
+                let ordinals: [Int] = name == "stopping" ? Array(3..<(3 + count)) : [1]
+                let seeds: [String] = ordinals.map { "\(name)-\($0)" }
                 try await fixture.withOperator {
                     try await fixture.awaitRestored(name, incarnation: 2)
                     #expect(try await fixture.keys(of: name) == "greeting\nhello\n")
@@ -267,7 +302,7 @@ extension EndToEndTests {
                     #expect(!record.keys.contains("reservedSeed"))
                     let restores = try #require(record["restores"] as? [[String: Any]])
                     #expect(restores.count == 1)
-                    #expect(try fixture.memberNames(name) == [seed])
+                    #expect(try fixture.memberNames(name) == seeds)
 
                     var safety = ""
                     try await eventually("the replaced data is saved", within: .seconds(60)) {

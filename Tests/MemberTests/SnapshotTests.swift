@@ -223,7 +223,7 @@ import Testing
 
     /// `.ci/record-snapshot-stream` records the request's body. Members of both releases run side
     /// by side during an upgrade, so the same rows must also be sent as the same bytes.
-    @Test(arguments: ["10a1ba88"])
+    @Test(arguments: ["10a1ba88", "55a1731c"])
     func `a release's stream loads, and is sent again unchanged`(release: String) async throws {
         let directory = try await unpackRelease(release, only: ["snapshot-stream"])
         defer { directory.remove() }

@@ -16,7 +16,7 @@ import Testing
     }
 
     /// `.ci/make-fixture` describes the cases.
-    @Test(arguments: ["10a1ba88"])
+    @Test(arguments: ["10a1ba88", "55a1731c"])
     func `a release's state files are written back unchanged`(release: String) async throws {
         let directory = try await unpackRelease(release)
         defer { directory.remove() }
@@ -28,7 +28,8 @@ import Testing
             try checkRoundTrip(ClusterRecord.self, at: path)
         }
         let restores = ["preparing", "stopping", "building", "retiring"]
-        for name in ["standby", "users", "two-stores", "adoption"] + restores {
+        let newer: [String] = release == "10a1ba88" ? [] : ["copies", "restored"]
+        for name in ["standby", "users", "two-stores", "adoption"] + restores + newer {
             try checkRoundTrip(ClusterRecord.self, at: cluster(name) + "/cluster.json")
         }
         for name in restores {
