@@ -16,6 +16,10 @@ from .waiting import LIMIT
 Command = Sequence[str | Path]
 # Without the variables that would configure etcd or etcdctl, or tune the Go runtime.
 ENVIRONMENT = {"PATH": os.environ.get("PATH", os.defpath)}
+# All processes end with the namespace, even if the caller is killed. The shell is its init
+# process, which reaps the members of killed operators.
+ISOLATED = ["setpriv", "--pdeathsig=KILL", "unshare", "--net", "--pid", "--mount-proc"]
+ISOLATED += ["--ipc", "--kill-child", "sh", "-c", '"$@"; exit', "sh"]
 
 
 def run(*command: str | Path, text: str = "") -> str:
