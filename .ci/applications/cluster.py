@@ -31,6 +31,9 @@ class Cluster(Site):
         }
         if self.etcd:
             spec["engine"] = {"type": "etcd", "etcd": {"binary": str(self.etcd)}}
+        else:
+            # As on most hosts, however many cores this one has.
+            spec["settings"] = {"extraArgs": {"client-threads": "2"}}
         for user, prefix in prefixes.items():
             permissions = [{"prefix": prefix, "access": "ReadWrite"}]
             self.declare({user: {"cluster": CLUSTER, "permissions": permissions}}, "EtcdUser")
