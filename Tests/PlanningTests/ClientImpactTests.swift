@@ -12,7 +12,7 @@ import Testing
         changes.rotation?.graceEnd = now
         changes.rotation?.isCrossSigned = true
         changes.rotation?.oldAuthorities = ["old"]
-        changes.rotation?.waitLimit = hours(1_000)
+        changes.rotation?.waitLimit = Timestamp(seconds: 1_900_000_000)
     }
 
     private func hours(_ count: Int) -> Timestamp { now.advanced(by: .seconds(count * 3600)) }

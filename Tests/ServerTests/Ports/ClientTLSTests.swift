@@ -3,6 +3,7 @@ import EtcdClient
 import EtcdProto
 import PKI
 import Server
+import TestKit
 import Testing
 
 extension RunningMembers {
