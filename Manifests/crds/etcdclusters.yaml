@@ -413,6 +413,12 @@ spec:
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''15s'') && time <= duration(''24h'')))'
                       message: must be a duration from 15s to 1d in whole seconds, such as 100ms or 1m30s
+                  leases:
+                    type: string
+                    enum:
+                    - Revoke
+                    - Keep
+                    description: What a restore, recovery or promotion does with leases. Revoke deletes them and their keys, so that lock holders learn that history changed. Keep restarts them. Defaults to Revoke, but to Keep for a cluster that was created before this field existed, or with a spec.image other than the operator's.
                   quorumLoss:
                     type: object
                     description: Recovery after a majority of the members have permanently lost their data.
@@ -594,6 +600,9 @@ spec:
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''2160h'')))'
                       message: must be a duration from 1s to 90d in whole seconds, such as 100ms or 1m30s
+                  waitForClients:
+                    type: boolean
+                    description: Set to false after a leak, so that a CA rotation drops the old CA even if that cuts off clients in status.tls.clients. Defaults to true.
                   provided:
                     type: object
                     description: Certificates for mode Provided. Each source holds tls.crt, tls.key and ca.crt.
@@ -1907,7 +1916,6 @@ spec:
                         type: integer
                         format: int64
                         minimum: 1
-                        maximum: 9223372036854775807
                         description: Revision to restore to.
                   allowOldUsers:
                     type: boolean
@@ -2706,7 +2714,7 @@ spec:
                     slot:
                       type: integer
                       format: int64
-                      description: Index of the member's port pair in the cluster's port block, starting at 0.
+                      description: Index of the member's peer port in the cluster's port block, starting at 0.
                     restarts:
                       type: integer
                       format: int64
@@ -2909,6 +2917,10 @@ spec:
                     type: string
                     format: date-time
                     description: The recovered data has every write before this time.
+                  revokedLeases:
+                    type: integer
+                    format: int64
+                    description: Number of leases that were revoked. Unset if they were kept.
                   seconds:
                     type: integer
                     format: int64
@@ -2927,6 +2939,43 @@ spec:
                   rotation:
                     type: string
                     description: CA rotation in progress, if any.
+                  clients:
+                    type: array
+                    description: Clients that must load a new certificate, up to 50. Only the embedded engine reports them.
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - name
+                    items:
+                      type: object
+                      required:
+                      - name
+                      properties:
+                        name:
+                          type: string
+                          description: Common name of the certificate, or (unnamed).
+                        addresses:
+                          type: array
+                          items:
+                            type: string
+                          description: IP addresses that presented it, up to 10.
+                          x-kubernetes-list-type: atomic
+                        reason:
+                          type: string
+                          enum:
+                          - OldCA
+                          - Expiring
+                          description: OldCA if a rotation is about to drop its CA, or Expiring.
+                        notAfter:
+                          type: string
+                          format: date-time
+                          description: When the certificate expires.
+                        connected:
+                          type: boolean
+                          description: False for a client that has left, and may come back.
+                  restartClientsBy:
+                    type: string
+                    format: date-time
+                    description: When clients that still use old files will be cut off; status.warnings says which.
               auth:
                 type: object
                 description: State of authentication, once it is known. Absent for a cluster that uses neither authentication nor TLS.
@@ -3032,6 +3081,10 @@ spec:
                     type: string
                     format: date-time
                     description: Point in time that the restored users, roles and passwords date from.
+                  revokedLeases:
+                    type: integer
+                    format: int64
+                    description: Number of leases that were revoked. Unset if they were kept.
                   seconds:
                     type: integer
                     format: int64
@@ -3068,6 +3121,10 @@ spec:
                       type: string
                       format: date-time
                       description: Point in time that the restored users, roles and passwords date from.
+                    revokedLeases:
+                      type: integer
+                      format: int64
+                      description: Number of leases that were revoked. Unset if they were kept.
                     seconds:
                       type: integer
                       format: int64

@@ -159,13 +159,16 @@ spec:
                   message: must be a number of bytes from 1Ki to 128Gi, such as 8Gi, 1.5Mi or 500M
               restore:
                 type: object
-                description: Rewinds the keys that the user may write, once for each id, after a backup. Other keys, and keys with a lease, stay as they are.
+                description: Rewinds the keys that the user may write, once for each id, after a backup. Other keys stay as they are, and by default so do keys with a lease.
                 properties:
                   id:
                     type: string
                     pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     maxLength: 63
                     description: Name of this rewind. An id that the EtcdUser was created with never runs.
+                  revokeLeases:
+                    type: boolean
+                    description: If true, the rewind then revokes the leases of the user's keys, which deletes those keys. A lease that also has a key that the user may not write is kept.
                   from:
                     type: object
                     description: The backup to go back to.
@@ -191,7 +194,6 @@ spec:
                         type: integer
                         format: int64
                         minimum: 1
-                        maximum: 9223372036854775807
                         description: Revision to go back to.
                 x-kubernetes-validations:
                 - rule: has(self.id) && [has(self.from) && has(self.from.backup), has(self.to) && has(self.to.time), has(self.to) && has(self.to.revision)].exists_one(x, x)

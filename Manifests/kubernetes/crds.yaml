@@ -563,6 +563,12 @@ spec:
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''15s'') && time <= duration(''24h'')))'
                       message: must be a duration from 15s to 1d in whole seconds, such as 100ms or 1m30s
+                  leases:
+                    type: string
+                    enum:
+                    - Revoke
+                    - Keep
+                    description: What a restore, recovery or promotion does with leases. Revoke deletes them and their keys, so that lock holders learn that history changed. Keep restarts them. Defaults to Revoke, but to Keep for a cluster that was created before this field existed, or with a spec.image other than the operator's.
                   quorumLoss:
                     type: object
                     description: Recovery after a majority of the members have permanently lost their data.
@@ -744,6 +750,9 @@ spec:
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''2160h'')))'
                       message: must be a duration from 1s to 90d in whole seconds, such as 100ms or 1m30s
+                  waitForClients:
+                    type: boolean
+                    description: Set to false after a leak, so that a CA rotation drops the old CA even if that cuts off clients in status.tls.clients. Defaults to true.
                   provided:
                     type: object
                     description: Certificates for mode Provided. Each source holds tls.crt, tls.key and ca.crt.
@@ -2057,7 +2066,6 @@ spec:
                         type: integer
                         format: int64
                         minimum: 1
-                        maximum: 9223372036854775807
                         description: Revision to restore to.
                   allowOldUsers:
                     type: boolean
@@ -2856,7 +2864,7 @@ spec:
                     slot:
                       type: integer
                       format: int64
-                      description: Index of the member's port pair in the cluster's port block, starting at 0.
+                      description: Index of the member's peer port in the cluster's port block, starting at 0.
                     restarts:
                       type: integer
                       format: int64
@@ -3059,6 +3067,10 @@ spec:
                     type: string
                     format: date-time
                     description: The recovered data has every write before this time.
+                  revokedLeases:
+                    type: integer
+                    format: int64
+                    description: Number of leases that were revoked. Unset if they were kept.
                   seconds:
                     type: integer
                     format: int64
@@ -3077,6 +3089,43 @@ spec:
                   rotation:
                     type: string
                     description: CA rotation in progress, if any.
+                  clients:
+                    type: array
+                    description: Clients that must load a new certificate, up to 50. Only the embedded engine reports them.
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - name
+                    items:
+                      type: object
+                      required:
+                      - name
+                      properties:
+                        name:
+                          type: string
+                          description: Common name of the certificate, or (unnamed).
+                        addresses:
+                          type: array
+                          items:
+                            type: string
+                          description: IP addresses that presented it, up to 10.
+                          x-kubernetes-list-type: atomic
+                        reason:
+                          type: string
+                          enum:
+                          - OldCA
+                          - Expiring
+                          description: OldCA if a rotation is about to drop its CA, or Expiring.
+                        notAfter:
+                          type: string
+                          format: date-time
+                          description: When the certificate expires.
+                        connected:
+                          type: boolean
+                          description: False for a client that has left, and may come back.
+                  restartClientsBy:
+                    type: string
+                    format: date-time
+                    description: When clients that still use old files will be cut off; status.warnings says which.
               auth:
                 type: object
                 description: State of authentication, once it is known. Absent for a cluster that uses neither authentication nor TLS.
@@ -3182,6 +3231,10 @@ spec:
                     type: string
                     format: date-time
                     description: Point in time that the restored users, roles and passwords date from.
+                  revokedLeases:
+                    type: integer
+                    format: int64
+                    description: Number of leases that were revoked. Unset if they were kept.
                   seconds:
                     type: integer
                     format: int64
@@ -3218,6 +3271,10 @@ spec:
                       type: string
                       format: date-time
                       description: Point in time that the restored users, roles and passwords date from.
+                    revokedLeases:
+                      type: integer
+                      format: int64
+                      description: Number of leases that were revoked. Unset if they were kept.
                     seconds:
                       type: integer
                       format: int64
@@ -3431,13 +3488,16 @@ spec:
                   message: must be a number of bytes from 1Ki to 128Gi, such as 8Gi, 1.5Mi or 500M
               restore:
                 type: object
-                description: Rewinds the keys that the user may write, once for each id, after a backup. Other keys, and keys with a lease, stay as they are.
+                description: Rewinds the keys that the user may write, once for each id, after a backup. Other keys stay as they are, and by default so do keys with a lease.
                 properties:
                   id:
                     type: string
                     pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     maxLength: 63
                     description: Name of this rewind. An id that the EtcdUser was created with never runs.
+                  revokeLeases:
+                    type: boolean
+                    description: If true, the rewind then revokes the leases of the user's keys, which deletes those keys. A lease that also has a key that the user may not write is kept.
                   from:
                     type: object
                     description: The backup to go back to.
@@ -3463,7 +3523,6 @@ spec:
                         type: integer
                         format: int64
                         minimum: 1
-                        maximum: 9223372036854775807
                         description: Revision to go back to.
                 x-kubernetes-validations:
                 - rule: has(self.id) && [has(self.from) && has(self.from.backup), has(self.to) && has(self.to.time), has(self.to) && has(self.to.revision)].exists_one(x, x)

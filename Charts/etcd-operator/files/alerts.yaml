@@ -302,3 +302,26 @@ groups:
             A certificate of {{ $labels.namespace }}/{{ $labels.cluster }} has expired or expires
             within a week.
           runbook_url: Troubleshooting.md#a-certificate-is-expiring
+
+      # Clients that reload their files leave the list well within the hour.
+      - alert: EtcdClientCertificatesOutdated
+        expr: max by (namespace, cluster) (etcd_operator_outdated_clients) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Clients of {{ $labels.namespace }}/{{ $labels.cluster }} use a certificate that will stop
+            working.
+          runbook_url: Troubleshooting.md#clients-need-a-restart
+
+      - alert: EtcdClientsNeedRestart
+        expr: |
+          min by (namespace, cluster) (etcd_operator_client_restart_timestamp_seconds) - time()
+          < 7 * 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Clients of {{ $labels.namespace }}/{{ $labels.cluster }} that have not loaded their new
+            TLS files will be cut off within a week.
+          runbook_url: Troubleshooting.md#clients-need-a-restart
