@@ -31,11 +31,6 @@ class Cluster(Site):
         }
         if self.etcd:
             spec["engine"] = {"type": "etcd", "etcd": {"binary": str(self.etcd)}}
-            # As the manual advises. After a restore, calls with an old simple token hang.
-            key = self.directory / "jwt.key"
-            run("openssl", "genrsa", "-out", key, "2048")
-            tokens = f"jwt,priv-key={key},sign-method=RS256"
-            spec["settings"] = {"extraArgs": {"auth-token": tokens}}
         else:
             # As on most hosts, however many cores this one has.
             spec["settings"] = {"extraArgs": {"client-threads": "2"}}

@@ -41,7 +41,13 @@ import Testing
         let summary = try SnapshotFile.load(file, into: backend)
         try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
         let member = cluster.members[1].id
-        try Startup.createRestoredLog(for: member, of: cluster, on: disk, in: "/m/wal")
+        try Startup.createRestoredLog(
+            for: member,
+            of: cluster,
+            at: cluster.bootstrapState,
+            on: disk,
+            in: "/m/wal"
+        )
         return (backend, summary)
     }
 

@@ -273,6 +273,9 @@ extension RunningMembers {
             let b = try await start(tools, "b", peer: ports[1], cluster: cluster, extra: lax)
             try await waits(for: a)
             try await waits(for: b)
+            // Calls with an old simple token would hang below the index that it names.
+            let status = try a.control("endpoint", "status", "-w=json")
+            #expect(status.contains(#/"raftAppliedIndex":16\d\d/#), "\(status)")
             let got = try a.control("get", "k7", "-w=fields")
             #expect(got.contains("\"Revision\" : 1603"))
             #expect(got.contains("\"Value\" : \"value 407\""))

@@ -102,8 +102,9 @@ struct Restore {
             let path = call.path(flags.value("set-root-users"))
             rewriting.rootUsers = try RootUsersFile.read(path, on: call.disk)
         }
-        self.rewriting = rewriting
         form = Form(rawValue: flags.value("backend")) ?? .lmdb
+        rewriting.raisesIndex = form == .bbolt && rewriting.bumpRevision > 0
+        self.rewriting = rewriting
     }
 
     func run() throws(Fatal) {
@@ -135,7 +136,13 @@ struct Restore {
         defer { log.lock?.release() }
         let summary = try fill(work)
         try starting { () throws(StartError) in
-            try Startup.createRestoredLog(for: member.id, of: cluster, on: call.disk, in: log.path)
+            try Startup.createRestoredLog(
+                for: member.id,
+                of: cluster,
+                at: Startup.restoredState(of: cluster, summary, rewriting),
+                on: call.disk,
+                in: log.path
+            )
         }
         try onDisk { () throws(DiskError) in
             let rows = form == .lmdb ? "/member/store" : "/member/snap"

@@ -1,7 +1,7 @@
 package import DiskIO
 package import EtcdProto
 package import Keyspace
-import Raft
+package import Raft
 import Storage
 
 // A snapshot as the beginning of a new cluster (`snapshot restore`).
@@ -14,6 +14,10 @@ extension Startup {
         /// Whether all revisions up to the raised one count as compacted, so that clients that
         /// still watch from there learn of it.
         package var marksCompacted = false
+        /// Starts the Raft log at the raised revision, which is above the old cluster's indexes.
+        /// Upstream etcd refuses a simple token only once it has applied the index in the token.
+        /// Until then the client's calls hang, and it does not log in again.
+        package var raisesIndex = false
         /// Deletes all leases and their keys. Requires a `bumpRevision` of at least 2.
         package var revokesLeases = false
         /// Whether everybody is let in, whoever was before. Users and roles stay.
@@ -72,7 +76,7 @@ extension Startup {
         for write in membership.writesForFounding() {
             batch.write(write.bucket, write.key, write.value)
         }
-        let state = cluster.bootstrapState
+        let state = restoredState(of: cluster, summary, rewriting)
         batch.write(.meta, MetaKey.consistentIndex, bigEndian(state.commit.rawValue))
         batch.write(.meta, MetaKey.term, bigEndian(state.term.rawValue))
         do {
@@ -83,14 +87,29 @@ extension Startup {
         }
     }
 
+    /// The Raft state that restored members start with.
+    package static func restoredState(
+        of cluster: InitialCluster,
+        _ summary: SnapshotSummary,
+        _ rewriting: Rewriting
+    ) -> HardState {
+        var state = cluster.bootstrapState
+        guard rewriting.raisesIndex else { return state }
+        let raised = UInt64(clamping: summary.revision) + UInt64(clamping: rewriting.bumpRevision)
+        state.commit = max(state.commit, LogIndex(rawValue: raised))
+        return state
+    }
+
     /// Writes the WAL that goes with a restored backend. Durable when it returns.
+    ///
+    /// With a raised index, it is the WAL of a follower that has received a snapshot.
     package static func createRestoredLog(
         for member: MemberID,
         of cluster: InitialCluster,
+        at state: HardState,
         on disk: any Disk,
         in directory: String
     ) throws(StartError) {
-        let state = cluster.bootstrapState
         let membership = Membership(members: cluster.members)
         do throws(WALError) {
             let wal = try WAL.create(
@@ -99,10 +118,13 @@ extension Startup {
                 metadata: metadata(member, cluster.clusterID)
             )
             defer { wal.close() }
-            try wal.append(cluster.bootstrapEntries, hardState: state)
+            try wal.append(cluster.bootstrapEntries, hardState: cluster.bootstrapState)
             try wal.save(
                 WAL.Marker(index: state.commit, term: state.term, confState: membership.confState)
             )
+            guard state != cluster.bootstrapState else { return }
+            try wal.append([], hardState: state)
+            try wal.sync()
         } catch {
             throw .log(error)
         }
