@@ -130,16 +130,16 @@ extension EndToEndTests.HealingUnderLoadTests {
             try loaded.edit("storage: { paths: [\(folders.joined(separator: ", "))] }")
             try await loaded.settle(as: LoadedCluster.names(4, 5, 6))
             loaded.ledger.expectNoOutage()
+            // The trash keeps the data of the surge's temporary member on its disk.
+            let isMember = { (name: String) in LoadedCluster.names(4, 5, 6).contains(name) }
             for folder in folders {
                 let homes = fileNames(in: folder)
                 #expect(homes.count == 1)
-                let names = fileNames(in: "\(folder)/\(homes[0])").filter {
-                    $0.hasPrefix("quickstart-")
-                }
+                let names = fileNames(in: "\(folder)/\(homes[0])").filter(isMember)
                 #expect(names.count == 1, "one on each")
             }
             let home = "\(folders[0])/\(fileNames(in: folders[0])[0])"
-            let lost = try #require(fileNames(in: home).first { $0.hasPrefix("quickstart-") })
+            let lost = try #require(fileNames(in: home).filter(isMember).first)
             try FileManager.default.removeItem(atPath: "\(home)/\(lost)")
             try loaded.kill(lost)
             let left = LoadedCluster.names(4, 5, 6, 7).filter { $0 != lost }
