@@ -78,6 +78,21 @@ import Testing
         #expect(losses(memory).isEmpty)
     }
 
+    @Test func `outdated reports of a leader add no losses`() {
+        var memory = LeaderHistory()
+        let reports: [(leader: Int, term: UInt64)] = [(0, 2), (0, 3), (1, 3), (0, 2), (1, 3)]
+        for (time, report) in reports.enumerated() {
+            memory.update(seen(report.leader, term: report.term, at: time), record)
+        }
+        #expect(losses(memory).map(\.member) == ["orders-0"])
+        // The leader crashes, and is still named after its restart.
+        for var restarted in [seen(1, term: 3, at: 10), seen(2, term: 4, at: 11)] {
+            restarted.members[1].process = .running(processID: 9, since: .seconds(9))
+            memory.update(restarted, record)
+        }
+        #expect(losses(memory).count == 1)
+    }
+
     @Test func `rule 17: slow syncs count for five minutes`() {
         var memory = MemberHistory()
         memory.recordSlowSyncs(2, at: .seconds(10))

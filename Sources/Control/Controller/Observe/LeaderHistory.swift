@@ -5,8 +5,8 @@ package import Planning
 package struct LeaderHistory {
     private struct Leader {
         let id: EtcdMemberID
-        let term: UInt64?
-        /// When the leader was last observed.
+        let term: UInt64
+        /// When the leader was first observed in this term.
         let at: Duration
     }
 
@@ -22,20 +22,24 @@ package struct LeaderHistory {
     package mutating func update(_ seen: Observation, _ record: ClusterRecord) {
         let now = seen.now.monotonic
         losses.removeAll { now - $0.at > LeaderHistory.window }
-        guard let id = seen.leaderID else { return }
-        let current = Leader(id: id, term: seen.serving.compactMap(\.probe.term).max(), at: now)
-        defer { last = current }
-        guard let last, last.id != id || isLater(current.term, last.term),
-            let former = record.members.first(where: { $0.id == last.id }),
-            // A leader that has exited since, restarted or not, explains the change.
-            case .running(_, let since)? = seen.member(former.name)?.process, since <= last.at
+        guard let id = seen.leaderID, let term = seen.serving.compactMap(\.probe.term).max() else {
+            return
+        }
+        let current = Leader(id: id, term: term, at: now)
+        guard let last, let former = record.members.first(where: { $0.id == last.id }) else {
+            self.last = current
+            return
+        }
+        // A deposed leader can go on claiming the leadership, so only a new term is an election.
+        guard current.term > last.term else {
+            if current.term == last.term, id != last.id { self.last = current }
+            return
+        }
+        self.last = current
+        // A leader that has exited since, restarted or not, explains the change.
+        guard case .running(_, let since)? = seen.member(former.name)?.process, since <= last.at
         else { return }
         losses.append(LeaderLoss(member: former.name, at: now))
-    }
-
-    private func isLater(_ term: UInt64?, _ before: UInt64?) -> Bool {
-        guard let term, let before else { return false }
-        return term > before
     }
 
     /// The operator transfers leadership, so the next change is not a loss.
