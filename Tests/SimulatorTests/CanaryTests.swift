@@ -230,7 +230,7 @@ import Testing
             from: 26
         ),
         find(single, "relaunchesTwo", in: 100, ignoring: [quorum]),
-        find("a CA rotation cuts no client off unannounced", "dropsCAEarly", in: 400),
+        find("a CA rotation cuts no client off unannounced", "dropsCAEarly", in: 400, from: 17),
         find("leaders are fast enough for all (22)", "leaps", in: 100, from: 3),
         find(
             "no engine gets the other's data",
