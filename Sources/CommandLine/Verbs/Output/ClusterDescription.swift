@@ -74,7 +74,7 @@ package struct ClusterDescription {
     private var warnings: String {
         guard let warnings = cluster.status?.warnings else { return "" }
         let lines = warnings.map { "\($0.escapingControls())\n" }
-        return layout.section("Spec warnings", lines.joined())
+        return layout.section("Warnings", lines.joined())
     }
 
     /// One paragraph for each, since all that is known of a member is wider than a screen.
