@@ -326,13 +326,15 @@ tests:
   - name: a client keeps its old certificate
     interval: 1m
     input_series:
+      - *operator
       - {series: 'etcd_operator_outdated_clients{namespace="n",cluster="c"}', values: 1x70}
       - {series: 'etcd_operator_outdated_clients{namespace="n",cluster="reloads"}', values: 1x20 0x50}
     promql_expr_test:
-      - expr: count by (cluster) (ALERTS{alertname="EtcdClientCertificatesOutdated",alertstate="firing"})
+      - {expr: *firing, eval_time: 59m}
+      - expr: *firing
         eval_time: 60m
         exp_samples:
-          - {labels: '{cluster="c"}', value: 1}
+          - {labels: '{alertname="EtcdClientCertificatesOutdated",namespace="n",cluster="c"}', value: 1}
 
   - name: the deadline for clients is less than a week away
     interval: 1m
