@@ -57,7 +57,13 @@ class Patroni(Application):
             },
             "restapi": {"listen": API[node], "connect_address": API[node]},
             "bootstrap": {
-                "dcs": {"ttl": self.ttl, "loop_wait": 3, "postgresql": {"use_pg_rewind": True}},
+                "dcs": {
+                    "ttl": self.ttl,
+                    "loop_wait": 3,
+                    # As the manual requires. A restore's outage can outlast retry_timeout.
+                    "failsafe_mode": True,
+                    "postgresql": {"use_pg_rewind": True},
+                },
                 "initdb": ["data-checksums", "no-sync"],
             },
             "postgresql": {
