@@ -27,6 +27,12 @@ struct ClientPortChecker {
         {
             promise = nil
         }
+        // Healing does not wait for a process that outlives SIGKILL, and so keeps its port.
+        if plan.steps.contains(.allocateMember) {
+            for member in record.members where member.departure != nil {
+                if seen.member(member.name)?.killedAt != nil { excuse(member.slot.clientPort) }
+            }
+        }
         let ports: [Int] = record.slots.map(\.clientPort).sorted()
         let isAtRest = plan.phase == .running && plan.notes.allSatisfy { $0.weight == .advice }
         guard isAtRest, record.rollout == nil, ports.count == spec.replicas,
