@@ -89,6 +89,9 @@ extension ScenarioCluster {
         }
         try await patch(#"{"tls":{"rotateCA":"1"}}"#)
         try await pollKubernetes("the old CA is dropped", within: Self.longWait) {
+            // The writer reads its certificate once, so the rotation waits for it.
+            let named = try await get("{.status.tls.clients[*].name}")
+            if named == "etcd-operator:application" { writer.restart() }
             let current = try await ScenarioSecrets(in: namespace).authorities
             guard let current, !current.contains(old) else { return false }
             return try await get("{.status.tls.rotation}") == ""

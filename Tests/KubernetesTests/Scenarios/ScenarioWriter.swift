@@ -12,6 +12,7 @@ final class ScenarioWriter: Sendable {
     private let followsSecrets: Bool
     private let user: String?
     private let connections = Mutex(0)
+    private let isRestartDue = Atomic(false)
     private let attempts = Mutex(0)
     private let acknowledged = Mutex<[String]>([])
 
@@ -26,6 +27,9 @@ final class ScenarioWriter: Sendable {
 
     /// The next connection goes to the cluster in this namespace.
     func move(to other: ScenarioNamespace) { namespace.withLock { $0 = other } }
+
+    /// Reconnects with the current Secrets, as a restarted application would.
+    func restart() { isRestartDue.store(true, ordering: .relaxed) }
 
     var count: Int { acknowledged.withLock { $0.count } }
 
@@ -56,7 +60,8 @@ final class ScenarioWriter: Sendable {
                 count += 1
                 return count
             }
-            if user != nil, number % 40 == 0 {
+            let restarts = isRestartDue.exchange(false, ordering: .relaxed)
+            if restarts || (user != nil && number % 40 == 0) {
                 discard(client)
                 client = await connect()
             }
