@@ -23,9 +23,10 @@ package struct Interruption: Sendable {
         )
         self.signals = signals
         let numbers = [SIGINT, SIGTERM, SIGHUP].filter { !Interruption.ignore($0) }
+        // A serial queue gets a thread even if this one is the global pool's last.
+        let queue = DispatchQueue(label: "signals")
         for number in numbers {
-
-            let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
+            let source = DispatchSource.makeSignalSource(signal: number, queue: queue)
             source.setEventHandler { [arrival] in
                 arrival.hasCome.store(true, ordering: .relaxed)
                 for number in numbers { _ = signal(number, SIG_DFL) }
@@ -33,7 +34,11 @@ package struct Interruption: Sendable {
                 // The handler keeps its source alive, for as long as the program runs.
                 withExtendedLifetime(source) {}
             }
+            // Dispatch registers the source on another thread, and a signal before then is lost.
+            let registered = DispatchSemaphore(value: 0)
+            source.setRegistrationHandler { registered.signal() }
             source.resume()
+            registered.wait()
         }
     }
 
