@@ -190,7 +190,8 @@ extension ClusterWorker {
     }
 
     private func publishUsers(_ seen: Observation, obstacle: UserReconciler.Problem?) async {
-        guard let state = userState else { return }
+        // Until the files are read, the last operator's list is better than an empty one.
+        guard let state = userState, !seen.users.isLoading else { return }
         let isStandby = seen.activeStandby != nil
         var usernames: Set<String> = []
         let users = seen.users.all.map { declared -> UserResource in
