@@ -8,14 +8,16 @@ extension BackupSeries {
 
     /// Stores the origins that the listing of this store lacks.
     package func announce(_ origins: [TimelineOrigin], in contents: Contents) throws(StoreError) {
+        for origin in origins where !contents.announced.contains(origin.timeline) {
+            _ = try store.create("\(originsFolder)/\(origin.timeline)", Self.encode(origin))
+        }
+    }
+
+    static func encode(_ value: some Encodable) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        for origin in origins where !contents.announced.contains(origin.timeline) {
-            guard let data = try? encoder.encode(origin) else {
-                fatalError("cannot encode the origin of \(origin.timeline)")
-            }
-            _ = try store.create("\(originsFolder)/\(origin.timeline)", Array(data))
-        }
+        guard let data = try? encoder.encode(value) else { fatalError("cannot encode \(value)") }
+        return Array(data)
     }
 
     /// Takes the origins from the manifests, and reads those of the other timelines.

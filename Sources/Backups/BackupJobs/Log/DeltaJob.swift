@@ -116,7 +116,7 @@ package struct DeltaJob: Sendable {
                 writer.begin(at: starts[0], after: flaw)
             case .crowded: throw DeltaJob.crowded
             case .failed(let error): throw error
-            case .changed: return
+            case .changed: return try cluster.announceEndOfLog(of: record, writer.fence)
             }
         }
     }

@@ -31,6 +31,7 @@ final class DeltaWriter: Sendable {
     private let series = Mutex<BackupSeries?>(nil)
     /// Does the uploads instead if there is a secondary store.
     private let pair: PairUploader?
+    private let heartbeats: LogHeartbeats
 
     private struct State {
         var seen: LogObservation
@@ -94,7 +95,8 @@ final class DeltaWriter: Sendable {
         seen.uploads = nil
         state = Mutex(State(seen: seen, previous: start.previous, awaitsFirstBackup: fulls.isEmpty))
         let isPair = spec.secondary.store.isThere
-        pair = isPair ? PairUploader(of: record.cluster, spec, directory, fence) : nil
+        heartbeats = LogHeartbeats(record, cluster.backups, fence, saved: seen.revision)
+        pair = isPair ? PairUploader(of: record.cluster, spec, directory, fence, heartbeats) : nil
         self.cluster = record.cluster
         self.directory = directory
         self.spec = spec
@@ -243,7 +245,7 @@ final class DeltaWriter: Sendable {
     private func sendAll() -> Sent {
         do throws(OperatorError) {
             let waiting = try onDisk { () throws(DiskError) in try directory.waiting() }
-            if !waiting.isEmpty {
+            if !waiting.isEmpty || heartbeats.isDue(in: 0) {
                 let isOurs = try series.withLock { known throws(OperatorError) in
                     // Reopen a directory store: its disk may have been unmounted.
                     if known == nil || spec.store.folder != nil {
@@ -281,12 +283,15 @@ final class DeltaWriter: Sendable {
             try onDisk { () throws(DiskError) in try directory.remove(part) }
             guard part.lineage == lineage else { continue }
             state.withLock { $0.seen.revision = max($0.seen.revision, part.last) }
+            heartbeats.note(uploaded: sealed.part, to: 0)
         }
+        try storing { () throws(StoreError) in try heartbeats.write(to: series, 0) }
         return true
     }
 
     /// Records a read, which marks the log's progress once the store has its revision.
     func note(_ read: ClusterRead) {
+        heartbeats.note(revision: read.moment.revision)
         state.withLock { state in
             // At the same revision, the later read supersedes the earlier one.
             let isSame = state.reads.last?.moment.revision == read.moment.revision
@@ -310,6 +315,7 @@ final class DeltaWriter: Sendable {
                 state.seen.read = .init(revision: last.moment.revision, term: term)
                 state.reads.removeFirst(index + 1)
             }
+            state.seen.timelinesChange = heartbeats.timelinesChange
             let seen = state.seen
             try onDisk { () throws(DiskError) in try directory.save(seen) }
         }

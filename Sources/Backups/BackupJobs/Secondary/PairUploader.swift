@@ -34,12 +34,20 @@ final class PairUploader: Sendable {
     private let spec: ClusterSpec.Backup
     private let directory: LogDirectory
     private let fence: Fence
+    private let heartbeats: LogHeartbeats
     private let lanes = [Lane(), Lane()]
     private let state = Mutex(State())
 
     private static let maxBackoff = Duration.seconds(15)
 
-    init(of cluster: ClusterName, _ spec: ClusterSpec.Backup, _ log: LogDirectory, _ fence: Fence) {
+    init(
+        of cluster: ClusterName,
+        _ spec: ClusterSpec.Backup,
+        _ log: LogDirectory,
+        _ fence: Fence,
+        _ heartbeats: LogHeartbeats
+    ) {
+        self.heartbeats = heartbeats
         self.cluster = cluster
         self.spec = spec
         directory = log
@@ -94,7 +102,7 @@ final class PairUploader: Sendable {
             return (waiting, state.ledger.uploads[index].failure != nil)
         }
         // A failing store is tried even without a segment, to notice its return.
-        guard !waiting.isEmpty || isFailing else { return }
+        guard !waiting.isEmpty || isFailing || heartbeats.isDue(in: index) else { return }
         try lanes[index].series.withLock { known throws(OperatorError) in
             let store = spec.stores[index]
             // The volume of a directory may have been unmounted since.
@@ -133,7 +141,10 @@ final class PairUploader: Sendable {
             try update(observer, stored: segment) { ledger in
                 ledger.record(segment, in: index, at: host.clocks.monotonicNow())
             }
+            heartbeats.note(uploaded: sealed.part, to: index)
         }
+        if state.withLock({ $0.isSuperseded }) { return }
+        try storing { () throws(StoreError) in try heartbeats.write(to: series, index) }
     }
 
     /// Changes the ledger, removes the segments that it releases, and informs the observer.

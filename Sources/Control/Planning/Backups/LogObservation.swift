@@ -35,6 +35,8 @@ package struct LogObservation: Hashable, Sendable, Codable {
     /// With two stores, the state of each, the primary first. The other fields then count a segment
     /// as stored once either store has it.
     package var uploads: [Upload]?
+    /// Changes when the writer sees new timelines in a store, which calls for a store check.
+    package var timelinesChange: UInt32?
 
     /// How uploads to one of two stores are going.
     package struct Upload: Hashable, Sendable, Codable {

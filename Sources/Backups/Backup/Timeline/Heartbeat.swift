@@ -1,0 +1,139 @@
+package import ClusterAPI
+import FoundationEssentials
+
+/// A cluster's own word on how far one store is. Standbys poll these instead of listing the store.
+package struct Heartbeat: Hashable, Sendable, Codable {
+    package enum State: String, Hashable, Sendable, Codable {
+        /// The delta log is being written.
+        case logging = "Logging"
+        /// A full backup or a new timeline was stored. This says nothing about the delta log.
+        case saved = "Saved"
+        /// The cluster has no continuous backup, so only its schedule says when more is due.
+        case unlogged = "Unlogged"
+        /// The cluster is about to take writes again.
+        case starting = "Starting"
+        /// The cluster has stopped, and this store has every write that it acknowledged.
+        case stopped = "Stopped"
+        case deleted = "Deleted"
+        /// The cluster's spec no longer names this store.
+        case moved = "Moved"
+    }
+
+    /// How often an idle delta log writes one.
+    package static let interval = Duration.seconds(60)
+
+    package var timeline: TimelineID
+    package var state: State
+    /// By the writer's clock.
+    package var time: Timestamp
+    /// The last revision that was uploaded; 0 if unknown.
+    package var saved: Int64
+    /// The cluster's own revision; nil if it was not read.
+    package var revision: Int64?
+    /// How much longer than its flush interval the cluster has had writes that are not uploaded.
+    package var lateSeconds: Int32?
+    /// The name of the timeline's newest full backup.
+    package var backup: String?
+    /// The file names of the last segments that were uploaded since the previous heartbeat.
+    package var segments: [String]?
+    /// When the next is due; nil if none is promised.
+    package var nextSeconds: Int32?
+    /// With `deleted`: true if this store has every write that the cluster acknowledged.
+    package var isComplete: Bool?
+
+    package init(_ state: State, of timeline: TimelineID, saved: Int64, at time: Timestamp) {
+        (self.state, self.timeline, self.saved, self.time) = (state, timeline, saved, time)
+        if state == .logging || state == .starting {
+            nextSeconds = Int32(Self.interval.components.seconds)
+        }
+    }
+
+    /// The cluster has acknowledged nothing after `saved`, and takes no more writes.
+    package var isFinal: Bool { state == .stopped || state == .deleted && isComplete == true }
+}
+
+/// Heartbeats are stored as `heartbeats/<uid>/<number>`, and each store counts its own. These
+/// methods use only `store`.
+extension BackupSeries {
+    /// How many stay in the store, so that a standby finds the one after its last.
+    package static let keptHeartbeats = 100
+
+    var heartbeatsFolder: String { "\(folder)/heartbeats" }
+
+    /// The numbers of a cluster's heartbeats, in order.
+    package func heartbeatNumbers(of uid: String, after known: Int = 0) throws(StoreError) -> [Int]
+    {
+        try store.list("\(heartbeatsFolder)/\(uid)", startingWith: "", after: Self.digits(known))
+            .compactMap { heartbeatID(of: $0.name)?.number }.sorted()
+    }
+
+    /// Nil if there is none with this number.
+    ///
+    /// - Throws: `.damaged` also while a directory store has only a part of it.
+    package func heartbeat(_ number: Int, of uid: String) throws(StoreError) -> Heartbeat? {
+        let name = heartbeatName(number, of: uid)
+        let bytes: [UInt8]
+        do throws(StoreError) {
+            bytes = try store.read(name, atMost: 1 << 16)
+        } catch {
+            // Some stores deny access to missing keys.
+            guard error.kind == .notFound || error.kind == .denied else { throw error }
+            return nil
+        }
+        guard let found = try? JSONDecoder().decode(Heartbeat.self, from: Data(bytes)),
+            found.timeline.uid == uid
+        else { throw StoreError(.damaged, "\(store.place)/\(name) is not a heartbeat") }
+        return found
+    }
+
+    /// Stores a heartbeat after the others, and returns its number. The caller checks its fence.
+    ///
+    /// - Parameter last: The number of this writer's previous one, which saves a listing.
+    @discardableResult
+    package func add(_ heartbeat: Heartbeat, after last: Int? = nil) throws(StoreError) -> Int {
+        let (uid, bytes) = (heartbeat.timeline.uid, Self.encode(heartbeat))
+        let first = if let last { last + 1 } else { try (heartbeatNumbers(of: uid).last ?? 0) + 1 }
+        // A backup job may have taken a number.
+        for number in first..<first + Self.keptHeartbeats {
+            if try store.create(heartbeatName(number, of: uid), bytes) == .refused { continue }
+            if number > Self.keptHeartbeats {
+                // A locked bucket refuses this. `pruneHeartbeats` tries again later.
+                try? store.remove(heartbeatName(number - Self.keptHeartbeats, of: uid))
+            }
+            return number
+        }
+        throw StoreError(.other, "\(store.place) refuses new objects in \(heartbeatsFolder)")
+    }
+
+    /// Removes old heartbeats, up to the first that a bucket's lock still protects.
+    package func pruneHeartbeats(of uid: String) throws(StoreError) {
+        for number in try heartbeatNumbers(of: uid).dropLast(Self.keptHeartbeats) {
+            do throws(StoreError) {
+                try store.remove(heartbeatName(number, of: uid))
+            } catch {
+                // Pruning the backups reports a missing permission.
+                if error.kind == .unavailable { throw error }
+                return
+            }
+        }
+    }
+
+    /// Nil for any other object.
+    func heartbeatID(of name: String) -> (uid: String, number: Int)? {
+        let parts = name.split(separator: "/")
+        guard parts.count == 5, parts[2] == "heartbeats", parts[4].count == Self.width,
+            let number = Int(parts[4]), number > 0
+        else { return nil }
+        return (String(parts[3]), number)
+    }
+
+    private static let width = 12
+
+    private static func digits(_ number: Int) -> String {
+        String(repeating: "0", count: max(0, width - String(number).count)) + String(number)
+    }
+
+    private func heartbeatName(_ number: Int, of uid: String) -> String {
+        "\(heartbeatsFolder)/\(uid)/\(Self.digits(number))"
+    }
+}

@@ -1,0 +1,139 @@
+import Backup
+import ClusterAPI
+import Controller
+import Machine
+import Planning
+import Synchronization
+
+/// The heartbeats of a delta log writer. Each store's follow its uploads, on the same thread.
+final class LogHeartbeats: Sendable {
+    private struct Lane {
+        var number: Int?
+        var written: Duration?
+        /// The segments that no heartbeat has named yet.
+        var segments: [String] = []
+        var saved: Int64
+        /// The names in `timelines/`, and when they were listed.
+        var timelines: (names: [String], at: Duration)?
+    }
+
+    private struct State {
+        var lanes: [Lane]
+        /// The last read of each revision, from the newest that is uploaded.
+        var reads: [(revision: Int64, at: Duration)] = []
+        var timelinesChange: UInt32?
+    }
+
+    /// A cluster that has not answered for this long may be taking writes elsewhere.
+    private static let maxReadAge = Duration.seconds(10)
+    private static let timelinesInterval = Duration.seconds(120)
+    private static let maxSegments = 100
+
+    private let timeline: TimelineID
+    private let spec: ClusterSpec.Backup
+    private let backups: BackupDirectory
+    private let fence: Fence
+    private let state: Mutex<State>
+
+    /// - Parameter saved: The last revision that was uploaded before.
+    init(_ record: ClusterRecord, _ backups: BackupDirectory, _ fence: Fence, saved: Int64) {
+        (timeline, spec) = (record.timeline, record.accepted.spec.backup)
+        (self.backups, self.fence) = (backups, fence)
+        state = Mutex(State(lanes: spec.stores.map { _ in Lane(saved: saved) }))
+    }
+
+    /// See `LogObservation.timelinesChange`.
+    var timelinesChange: UInt32? { state.withLock(\.timelinesChange) }
+
+    /// Records a linearizable read of the cluster's revision.
+    func note(revision: Int64) {
+        state.withLock { state in
+            if state.reads.last?.revision == revision { state.reads.removeLast() }
+            state.reads.append((revision, host.clocks.monotonicNow()))
+        }
+    }
+
+    func note(uploaded segment: DeltaObject, to store: Int) {
+        guard segment.lineage == "\(timeline)" else { return }
+        state.withLock { state in
+            let names = state.lanes[store].segments + [segment.fileName]
+            state.lanes[store].segments = names.suffix(Self.maxSegments)
+            state.lanes[store].saved = max(state.lanes[store].saved, segment.last)
+            let covered = state.reads.lastIndex { $0.revision <= segment.last }
+            state.reads.removeFirst(covered ?? 0)
+        }
+    }
+
+    func isDue(in store: Int) -> Bool {
+        let now = host.clocks.monotonicNow()
+        return state.withLock { state in
+            guard let read = state.reads.last else { return false }
+            let lane = state.lanes[store]
+            let isTime = lane.written.map { now - $0 >= Heartbeat.interval } ?? true
+            return !lane.segments.isEmpty || isTime && now - read.at < Self.maxReadAge
+        }
+    }
+
+    /// Writes one if it is due. The caller has checked the fence.
+    func write(to series: BackupSeries, _ store: Int) throws(StoreError) {
+        guard isDue(in: store) else { return }
+        let now = host.clocks.monotonicNow()
+        let known = state.withLock { $0 }
+        let lane = known.lanes[store]
+        let backup = backups.memory().forStores(of: spec).backups.last { $0.timeline == timeline }
+        // Without an upload, a store that has missed segments must still say how far the log is.
+        let saved = lane.segments.isEmpty ? known.lanes.map(\.saved).max() ?? 0 : lane.saved
+        var heartbeat = Heartbeat(.logging, of: timeline, saved: saved, at: host.clocks.wallNow())
+        heartbeat.revision = known.reads.last?.revision
+        heartbeat.backup = backup?.name
+        heartbeat.segments = lane.segments.isEmpty ? nil : lane.segments
+        let end = max(saved, backup?.revision ?? 0)
+        let covered = known.reads.last { $0.revision <= end } ?? known.reads[0]
+        let late = (now - covered.at - spec.continuous.flushInterval).components.seconds
+        if late > 0 { heartbeat.lateSeconds = Int32(clamping: late) }
+        // After a failure, the next number is looked up again.
+        state.withLock { $0.lanes[store].number = nil }
+        let number = try series.add(heartbeat, after: fence.isEnforced ? lane.number : nil)
+        state.withLock { state in
+            (state.lanes[store].number, state.lanes[store].written) = (number, now)
+            state.lanes[store].segments = []
+        }
+        if let listed = lane.timelines?.at, now - listed < Self.timelinesInterval { return }
+        let names = try series.store.list(series.originsFolder).map(\.name)
+        state.withLock { state in
+            state.lanes[store].timelines = (names, now)
+            let own = "\(series.originsFolder)/\(timeline.uid)-"
+            let before = lane.timelines?.names ?? names.filter { $0.hasPrefix(own) }
+            if names != before { state.timelinesChange = host.random() }
+        }
+    }
+}
+
+extension Heartbeat {
+    /// For a job other than the delta log's. A cluster without that log promises no next one.
+    init(_ state: State, of record: ClusterRecord, saved: Int64) {
+        let isUnlogged =
+            [.saved, .starting].contains(state) && !record.accepted.spec.backup.continuous.isEnabled
+        let now = host.clocks.wallNow()
+        self.init(isUnlogged ? .unlogged : state, of: record.timeline, saved: saved, at: now)
+    }
+}
+
+extension ClusterDirectory {
+    /// Tells the stores of a delta log that an edit of the spec has ended it. A store that cannot
+    /// be told must not delay the next log, and its standbys notice the silence.
+    ///
+    /// - Parameter old: The record that the log began with.
+    func announceEndOfLog(of old: ClusterRecord, _ fence: Fence) throws(OperatorError) {
+        guard let now = try record(), now.timeline == old.timeline else { return }
+        let spec = now.accepted.spec.backup
+        for store in old.accepted.spec.backup.stores {
+            let stays = spec.stores.contains { $0.place == store.place }
+            if stays, spec.continuous.isEnabled { continue }
+            let timed = store.timed(for: name, in: .primary, timeout: .seconds(3))
+            let series = BackupSeries(of: name, in: timed)
+            guard (try? series.admits(fence)) == true else { continue }
+            _ = try? series.add(Heartbeat(stays ? .unlogged : .moved, of: old, saved: 0))
+        }
+    }
+}
