@@ -16,7 +16,8 @@ struct Histories {
         _ name: String,
         _ cause: TimelineOrigin.Cause,
         at time: Int64,
-        from parent: (timeline: String, revision: Int64)? = nil
+        from parent: (timeline: String, revision: Int64)? = nil,
+        _ change: (inout TimelineOrigin) -> Void = { _ in }
     ) -> TimelineOrigin {
         let id = Self.id(name)
         var origin = TimelineOrigin(id, cause, began: Timestamp(seconds: time))
@@ -33,8 +34,26 @@ struct Histories {
             origin.ancestors = (earlier + [source]).filter { $0.uid != id.uid }
             origin.replaces = origin.ancestors
         }
+        change(&origin)
         contents.add(origins: [origin])
+        contents.current = nil
         return origin
+    }
+
+    /// As `backup create --take-over` does.
+    mutating func takeOver(by name: String) {
+        let others = contents.ends.filter { $0.timeline != Self.id(name) }
+        let number = contents.notes.takeovers.count + 1
+        contents.notes.takeovers.insert(
+            Takeover(by: Self.id(name), number: number, replaces: others)
+        )
+    }
+
+    /// The listing as the cluster that writes this timeline reads it.
+    func seen(by name: String) -> BackupSeries.Contents {
+        var own = contents
+        own.current = Self.id(name)
+        return own
     }
 
     @discardableResult

@@ -438,6 +438,7 @@ import Testing
         #expect(source == "/other.db")
         var past = Inheritance(uids: ["u0"], restores: ["back"], revision: 7)
         past.replaces = [TimelineID(uid: "u0", incarnation: 1)]
+        past.replacedAt = past.replaces?.map { TimelineEnd($0, revision: 7) }
         #expect(try desk.prepared().past == past)
     }
 

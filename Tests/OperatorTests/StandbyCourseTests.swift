@@ -8,7 +8,6 @@ import Testing
 @Suite struct StandbyCourseTests {
     /// For a standby that has loaded a backup of revision 10 of timeline `a-1`.
     private func course(
-        at time: Int64 = 5000,
         named: String? = nil,
         isFinal: Bool = false,
         _ change: (inout Histories) -> Void
@@ -16,10 +15,12 @@ import Testing
         var store = Histories()
         let base = store.backup("a-1", 10, at: 100)
         change(&store)
-        let now = Timestamp(seconds: time)
+        let now = Timestamp(seconds: 5000)
         var order = StandbyOrder(staged: StandbyPoint(base), stagedAt: now, asked: now)
         order.isFinal = isFinal
-        return try #require(StandbyCourse(order, named: named, in: store.contents))
+        return try #require(
+            StandbyCourse(order, named: named, in: store.contents, saved: 0, waits: !isFinal)
+        )
     }
 
     @Test func `a full backup that the log covers is not loaded`() throws {
@@ -69,24 +70,30 @@ import Testing
         #expect(found.base?.uid == "b" && found.warning == nil)
     }
 
-    @Test func `a promoted cluster is followed unless its source is still written`() throws {
+    @Test func `a promoted cluster is followed even if its source is still written`() throws {
         func promote(_ store: inout Histories) {
             store.begin("b-1", .promotion, at: 1000, from: ("a-1", 10))
             store.backup("b-1", 1010, at: 1001)
         }
-        let early = try course(at: 1010, promote)
-        #expect(early.base == nil && early.isPartial && early.warning == nil)
-        #expect(try course(at: 1010, isFinal: true, promote).base?.uid == "b")
-        #expect(try course(at: 1030, promote).base?.uid == "b")
+        #expect(try course(promote).base?.uid == "b")
 
         func drill(_ store: inout Histories) {
             promote(&store)
             store.log("a-1", 11...12, at: 1020)
         }
-        let contested = try course(at: 1030, drill)
-        #expect(contested.base == nil && contested.segments.map(\.last) == [12])
-        #expect(contested.warning?.contains("spec.standby.timeline") == true)
-        #expect(try course(at: 1030, named: "a-1", drill).warning == nil)
+        let contested = try course(drill)
+        #expect(contested.base?.uid == "b" && contested.notice?.contains("a-1") == true)
+        let named = try course(named: "a-1", drill)
+        #expect(named.warning == nil && named.segments.map(\.last) == [12])
+        let takenBack = try course { store in
+            drill(&store)
+            store.takeOver(by: "a-1")
+        }
+        #expect(takenBack.base == nil && takenBack.notice == nil)
+    }
+
+    @Test func `a reverted source's backup is loaded, although its revision is lower`() throws {
+        #expect(try course { $0.backup("a-1", 8, at: 200) }.base?.revision == 8)
     }
 
     @Test func `a promotion does not wait for the first backup of a restored source`() throws {
@@ -94,19 +101,22 @@ import Testing
             store.log("a-1", 11...20, at: 900)
             store.begin("a-2", .restore, at: 1000, from: ("a-1", 12))
         }
-        #expect(try course(at: 1010, restore).isPartial)
-        #expect(try course(at: 1010, isFinal: true, restore).origin?.timeline.incarnation == 2)
-        let fromFile = try course(at: 1010, isFinal: true) { $0.begin("a-2", .restore, at: 1000) }
+        #expect(try course(restore).isPartial)
+        #expect(try course(isFinal: true, restore).origin?.timeline.incarnation == 2)
+        let fromFile = try course(isFinal: true) { $0.begin("a-2", .restore, at: 1000) }
         #expect(fromFile.origin == nil && fromFile.warning?.contains("no backup yet") == true)
     }
 
-    @Test(arguments: [(50, false), (200, true)] as [(Int64, Bool)])
-    func `another cluster's untrusted backup is mentioned if it is newer`(
-        time: Int64,
+    @Test(arguments: [(30, false), (29, true)] as [(Int64, Bool)])
+    func `another cluster's untrusted backup is mentioned unless it was replaced`(
+        replacedAt revision: Int64,
         isMentioned: Bool
     ) throws {
         let found = try course { store in
-            let backup = store.backup("b-1", 30, at: time)
+            store.begin("a-1", .empty, at: 0) {
+                $0.replacedAt = [TimelineEnd(Histories.id("b-1"), revision: revision)]
+            }
+            let backup = store.backup("b-1", 30, at: 50)
             store.contents.unsealed = [backup.name]
         }
         #expect(found.warning == nil && found.base == nil)

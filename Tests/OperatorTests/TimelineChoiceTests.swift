@@ -8,6 +8,8 @@ import Testing
         switch store.contents.choice(scope) {
         case .nothing: "nothing"
         case .one(let chosen, let rivals): "\(chosen.id)" + rivals.map { " over \($0.id)" }.joined()
+        case .contested(let chosen, let rivals):
+            "\(chosen.id)" + rivals.map { " against \($0.id)" }.joined()
         case .ambiguous(let all): all.map { "\($0.id)" }.joined(separator: " or ")
         }
     }
@@ -28,37 +30,75 @@ import Testing
         #expect(latest(store) == "b-1")
     }
 
-    @Test func `while both are written a user decides, until one outlives the other`() {
+    @Test(arguments: [1, 1100, 900_000] as [Int64], [1, 1700, 900_000] as [Int64])
+    func `once both are written a person decides, whatever the times`(old: Int64, new: Int64) {
         var store = Histories.failover
-        store.log("a-1", 21...25, at: 1100)
-        #expect(latest(store) == "a-1 or b-1")
+        store.log("a-1", 21...25, at: old)
+        store.backup("a-1", 25, at: old + 100)
+        store.log("b-1", 1021...1030, at: new)
+        #expect(latest(store) == "b-1 against a-1")
         #expect(store.contents.backup("latest") == nil)
         let problem = store.contents.choice(.name).problem ?? ""
-        #expect(
-            problem.contains("at revision 25") && problem.contains("promotion from revision 20")
-        )
-
-        var failover = store
-        failover.log("b-1", 1021...1030, at: 1700)
-        #expect(latest(failover) == "b-1 over a-1")
-        // The promoted cluster may only be idle.
-        store.log("a-1", 26...30, at: 5000)
-        #expect(latest(store) == "a-1 or b-1")
-        store.log("a-1", 31...40, at: 9000)
-        #expect(latest(store) == "a-1 over b-1")
+        #expect(problem.contains("at revision 25") && problem.contains("from revision 20"))
+        #expect(store.seen(by: "a-1").replacement?.contains("b-1") == true)
+        #expect(store.seen(by: "b-1").replacement == nil)
+        store.contents.notes.deleted = ["a"]
+        #expect(latest(store) == "b-1 over a-1")
     }
 
-    @Test func `an idle source that outlives a drill is not given up`() {
+    @Test func `the last takeover counts, until a promotion replaces its cluster`() {
         var store = Histories.failover
-        store.backup("a-1", 20, at: 90_000)
-        #expect(latest(store) == "a-1 or b-1")
+        store.log("a-1", 21...25, at: 1100)
+        store.takeOver(by: "a-1")
+        #expect(latest(store) == "a-1" && store.seen(by: "a-1").replacement == nil)
+        #expect(store.seen(by: "b-1").replacement != nil)
+        store.log("b-1", 1021...1030, at: 1200)
+        #expect(latest(store) == "a-1 against b-1")
+        store.takeOver(by: "b-1")
+        store.begin("b-2", .restore, at: 5, from: ("b-1", 1030))
+        #expect(latest(store) == "b-2 over a-1")
+        store.begin("c-1", .promotion, at: 2, from: ("b-2", 2030))
+        #expect(latest(store) == "c-1")
     }
 
-    @Test func `a recovery of the old primary does not make it the successor`() {
+    @Test(arguments: [TimelineOrigin.Cause.recovery, .restore])
+    func `a rebuild of the old primary does not make it the successor`(cause: TimelineOrigin.Cause)
+    {
         var store = Histories.failover
-        store.begin("a-2", .recovery, at: 1100, from: ("a-1", 20))
-        store.backup("a-2", 1020, at: 1105)
-        #expect(latest(store) == "a-2 or b-1")
+        // An earlier release claims that.
+        store.begin("a-2", cause, at: 1100, from: ("a-1", 20)) {
+            $0.replaces = [Histories.id("b-1")]
+        }
+        store.backup("a-2", 1020, at: 900_000)
+        #expect(latest(store) == "b-1 against a-2")
+    }
+
+    @Test func `a reverted machine and the timeline that it forgot wait for a person`() {
+        var store = Histories()
+        store.begin("a-1", .empty, at: 0)
+        store.backup("a-1", 10, at: 100)
+        store.begin("a-2", .restore, at: 200, from: ("a-1", 10))
+        #expect(store.seen(by: "a-1").replacement?.contains("reverted") == true)
+        #expect(store.seen(by: "a-1").choice(.cluster("a")).timeline?.id.incarnation == 1)
+        store.contents.notes.resumed[Histories.id("a-1")] = 2
+        #expect(latest(store) == "a-1 or a-2")
+        var decided = store
+        decided.takeOver(by: "a-1")
+        #expect(latest(decided) == "a-1" && decided.seen(by: "a-1").replacement == nil)
+
+        store.begin("a-3", .restore, at: 300, from: ("a-1", 10)) { $0.skipped = [2] }
+        #expect(latest(store) == "a-2 or a-3" && store.seen(by: "a-3").replacement != nil)
+        store.takeOver(by: "a-3")
+        #expect(latest(store) == "a-3" && store.seen(by: "a-3").replacement == nil)
+    }
+
+    @Test func `a restore that has run is not continued in place of a later cluster`() {
+        var store = Histories()
+        store.backup("a-2", 10, at: 100) { $0.restores = ["spring"] }
+        #expect(latest(store, .restored("spring")) == "a-2")
+        store.begin("x-1", .empty, at: 0) { $0.replaces = [Histories.id("a-2")] }
+        store.backup("x-1", 1, at: 1)
+        #expect(latest(store, .restored("spring")) == "a-2 or x-1")
     }
 
     @Test func `two promotions from one source are rivals`() {
@@ -71,9 +111,6 @@ import Testing
         var store = Histories.failover
         store.begin("c-1", .promotion, at: 1010, from: ("b-1", 1020))
         store.begin("d-1", .promotion, at: 500, from: ("c-1", 2020))
-        store.contents.deltas = []
-        store.contents.backups.removeAll { $0.uid == "a" }
-        store.contents.origins[Histories.id("d-1")]?.began = Timestamp(seconds: 1008)
         #expect(latest(store) == "d-1")
     }
 

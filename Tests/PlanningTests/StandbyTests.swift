@@ -64,6 +64,43 @@ import Testing
         #expect(report(following(fetchedAgo: 400)).condition(.ready)?.reason == "StandbyBehind")
     }
 
+    @Test func `a silent source is lag, which a promotion names and does not wait for`() {
+        var seen = following()
+        var state = SourceState()
+        (state.behindSince, state.problem) = (Self.ago(95), "no heartbeat")
+        seen.prepared?.standby?.source = state
+        #expect(report(seen).standby?.lagSeconds == 95)
+        #expect(report(seen).condition(.ready)?.reason == "StandbyBehind")
+        seen.promotionAsked = Self.ago(3)
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: "no heartbeat"))])
+    }
+
+    @Test func `only a stop that was read for the promotion counts`() {
+        var seen = following()
+        seen.prepared?.standby?.source = SourceState()
+        seen.prepared?.standby?.source?.finalRevision = 7
+        seen.promotionAsked = Self.ago(1)
+        #expect(!seen.hasSourceStoppedCleanly)
+        seen.promotionAsked = Self.ago(3)
+        #expect(seen.hasSourceStoppedCleanly)
+    }
+
+    @Test(arguments: [true, false], [nil, "a store is away"])
+    func `a promotion that lost nothing says so, and keeps leases`(isClean: Bool, caveat: String?) {
+        var record = following().known
+        record.accepted.spec.healing.leases = .revoke
+        record.beginPromotion(
+            from: Self.point,
+            asked: Self.now,
+            caveat: caveat,
+            afterCleanStop: isClean,
+            at: Self.now
+        )
+        let isLossless = isClean && caveat == nil
+        #expect(record.restores?.last?.source.contains("nothing was lost") == isLossless)
+        #expect((record.origin?.revokesLeases == nil) == isLossless)
+    }
+
     @Test func `with allMembers it is ready once the others have copies`() {
         var seen = following()
         seen.spec.standby?.allMembers = true

@@ -76,6 +76,9 @@ package struct BackupSeries {
         package var origins: [TimelineID: TimelineOrigin] = [:]
         /// The timelines whose origin is an object of its own in this store.
         package var announced: Set<TimelineID> = []
+        package var notes = TimelineNotes()
+        /// The timeline in the record of the cluster that reads the store.
+        package var current: TimelineID?
         /// The objects that identify this store.
         var markers: Set<String> = []
         /// The `.deleted` and `.damaged` objects of backups that are gone.

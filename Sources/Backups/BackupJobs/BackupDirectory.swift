@@ -278,6 +278,7 @@ extension ClusterDirectory {
         if let key = last?.keyID, spec.keyFile == nil || memory.missingKey == key {
             seen.missingKey = key
         }
+        seen.succession = memory.succession
         seen.claimed = memory.fence?.lineage
         seen.problems = memory.problems.sorted { $0.key < $1.key }.map { name, problem in
             let command = "etcd-operator backup delete \(self.name.argument) \(name)"

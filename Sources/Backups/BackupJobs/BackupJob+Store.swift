@@ -40,6 +40,8 @@ extension BackupJob {
         try cleanUnlessPacked()
         // A backup that ran meanwhile has recorded a newer listing.
         guard directory.memory() == before else { return }
+        // Only `open` looks for a successor.
+        if !catchesUp { memory.succession?.change = before.succession?.change }
         guard catchesUp, let (series, contents) = listed else { return try directory.save(memory) }
         do throws(OperatorError) {
             try open(record, series, contents, &memory)
@@ -65,28 +67,23 @@ extension BackupJob {
         _ contents: BackupSeries.Contents,
         _ memory: inout BackupMemory
     ) throws(OperatorError) {
-        guard let origin = record.origin, origin.cause != .empty else { return }
         var targets = WriteSet(series, listed: contents)
         defer { memory.note(targets) }
-        var fence = memory.fence
-        if fence?.lineage != record.lineage {
-            if memory.hasBackedUp(record.lineage) { return }
-            fence = try passFence(Order(), of: record, series, contents, &targets, &memory)
+        if memory.fence?.lineage == record.lineage {
+            return try announce(record, series, contents, in: &targets, &memory)
         }
-        try announce(record, contents, in: &targets)
+        guard let origin = record.origin, origin.cause != .empty,
+            !memory.hasBackedUp(record.lineage)
+        else {
+            memory.succession = try succession(of: record, series, contents, memory).seen
+            return
+        }
+        let fence = try passFence(Order(), of: record, series, contents, &targets, &memory)
+        try announce(record, series, contents, in: &targets, &memory)
         memory.fence = fence
-    }
-
-    /// Stores the record's origins in each store that lacks them.
-    func announce(
-        _ record: ClusterRecord,
-        _ contents: BackupSeries.Contents,
-        in targets: inout WriteSet
-    ) throws(OperatorError) {
         try storing { () throws(StoreError) in
-            try targets.write { copy, index throws(StoreError) in
-                let own = contents.listings.isEmpty ? contents : try contents.listings[index].get()
-                try copy.announce(record.origins ?? [], in: own)
+            try targets.write { copy, _ throws(StoreError) in
+                try copy.add(Heartbeat(.saved, of: record, saved: 0))
             }
         }
     }
@@ -102,6 +99,8 @@ extension BackupJob {
     ) throws(OperatorError) -> (BackupSeries, BackupSeries.Contents) {
         let spec = record.accepted.spec.backup
         let log = LogDirectory(of: directory).stored(of: record, memory)
+        var succession = memory.succession ?? SuccessionObservation()
+        succession.change = LogDirectory(of: directory).observation()?.timelinesChange
         let check = SegmentCheck(known: memory.unreadableSegments, reads: readsSegments)
         do throws(OperatorError) {
             let series = try BackupSeries(of: record.cluster, spec)
@@ -114,6 +113,8 @@ extension BackupJob {
                 }
                 return withoutDuplicateStore(all, series, &memory)
             }
+            try contents.checkTimelineIsOwn(record, at: series.place)
+            memory.succession = succession
             memory.take(contents, log)
             memory.survey(contents, of: record)
             memory.checkKeys(of: spec)

@@ -16,7 +16,8 @@ package struct BackupJob: Sendable {
         package var cause = Backup.Cause.manual
         /// See `Backup.isAutomatic`.
         package var isAutomatic = false
-        /// Take ownership of the backup location: any other operator that wrote there is gone.
+        /// Take ownership of the backup location: any other operator that wrote there is gone,
+        /// and this cluster replaces the others with its name.
         package var seizes = false
         /// The name of the `EtcdBackup` that requested the backup.
         package var request: String?
@@ -96,7 +97,7 @@ package struct BackupJob: Sendable {
         memory.fence = fence
         // The store was emptied, or another operator pruned the missing backups.
         if order.seizes { memory.forgetLost() }
-        try announce(record, contents, in: &targets)
+        try announce(record, series, contents, takesOver: order.seizes, in: &targets, &memory)
         try directory.save(memory)
 
         for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
@@ -138,6 +139,7 @@ package struct BackupJob: Sendable {
         try clean()
         memory.add(backup)
         memory.unusable = nil
+        try announce(backup, of: record, in: targets, &memory)
         prune(series, targets, record, &memory)
         memory.problems.merge(unsaved) { _, new in new }
         return backup

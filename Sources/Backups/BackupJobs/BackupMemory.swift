@@ -7,6 +7,7 @@ import Planning
 struct BackupMemory: Hashable, Codable {
     var store = ""
     var fence: Fence?
+    var succession: SuccessionObservation?
     /// Without their declarations; oldest first.
     var backups: [Backup] = []
     /// Those that an `EtcdBackup` asked for, by its name. A backup that is let go stays taken.

@@ -40,10 +40,10 @@ extension BackupSeries {
 
     /// Throws if only a user can choose.
     func timeline(of choice: TimelineChoice) throws(OperatorError) -> Timeline? {
-        guard case .ambiguous = choice else { return choice.timeline }
+        guard let conflict = choice.conflict else { return choice.timeline }
         throw OperatorError(
             .refused,
-            choice.problem ?? "",
+            conflict,
             at: place,
             remedy: "name one in spec.restore.from.timeline, or to a command in place of a backup"
         )
@@ -62,8 +62,10 @@ extension BackupSeries {
 }
 
 extension Inheritance {
-    /// For a cluster that takes the place of all in the store, with the data of one timeline.
-    init(from timeline: TimelineID, in contents: BackupSeries.Contents) {
+    /// For a cluster that gets the data of one timeline.
+    ///
+    /// - Parameter isNew: It is being created, and so takes the place of all in the store.
+    init(from timeline: TimelineID, in contents: BackupSeries.Contents, isNew: Bool = true) {
         // The manifests of damaged backups are intact.
         let all = contents.backups + contents.damaged
         let same = all.filter { $0.uid == timeline.uid && contents.deleted[$0.name] == nil }
@@ -77,5 +79,6 @@ extension Inheritance {
             revision: (all.map(\.revision) + timelines.map(\.revision)).max() ?? 0
         )
         replaces = timelines.map(\.id).lastOfEach
+        if isNew { replacedAt = contents.ends }
     }
 }

@@ -39,7 +39,7 @@ package struct PastSnapshot {
         uploaded: StoredChange?
     ) throws(OperatorError) {
         var contents = listed
-        contents.add(origins: try known?.record()?.origins ?? [])
+        contents.add(timelinesOf: try known?.record())
         try series.checkReadable(moment.wanted, in: contents, of: uid)
         let name = moment.wanted.backup ?? ""
         let choice =

@@ -241,7 +241,7 @@ struct RestoreSearch {
         }
         let uploaded = state.cluster(owner).lastUpload(to: spec)
         var contents = try storing { () throws(StoreError) in try series.contents() }
-        contents.add(origins: record?.origins ?? [])
+        contents.add(timelinesOf: record)
         let uid = record?.uid
         try series.checkReadable(wanted, in: contents, of: uid)
         let timeline =
@@ -271,7 +271,8 @@ struct RestoreSearch {
         if isAutomatic, let timeline {
             try checkNothingNewer(than: timeline, in: contents, spec, uploaded: uploaded)
         }
-        let past = other == nil ? Inheritance(from: id, in: contents) : nil
+        let isNew = record?.phase == .planned
+        let past = other == nil ? Inheritance(from: id, in: contents, isNew: isNew) : nil
         let isEnd = wanted.time == nil && wanted.revision == nil
         if isEnd, let record, id.uid == uid, let timeline, timeline.backups.isEmpty,
             let origin = timeline.origin,

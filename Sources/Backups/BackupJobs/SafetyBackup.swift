@@ -30,7 +30,7 @@ extension ClusterDirectory {
         else { return }
         let facts = SafetyBackup(
             restore: restore.id,
-            incarnation: record.incarnation - 1,
+            incarnation: record.previousIncarnation,
             clusterID: recovery.clusterID ?? "",
             time: recovery.at,
             member: source.survivor,

@@ -14,6 +14,7 @@ package struct Planner {
     private static let ladder: [Rule] = [
         { $0.identify(&$1) },
         { $0.report(&$1) },
+        { $0.reportSupersession(&$1) },
         // What the user asked for outranks healing (safety rule 14, down stays down).
         { cluster, _ in cluster.spec.paused ? [Proposal(.paused)] : [] },
         { $0.leaveCanceledAdoption(&$1) },

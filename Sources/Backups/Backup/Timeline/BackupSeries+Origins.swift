@@ -31,6 +31,7 @@ extension BackupSeries {
         into contents: inout Contents,
         isListed: (String) -> Bool
     ) throws(StoreError) {
+        contents.notes = try readNotes(among: objects)
         for backup in contents.damaged + contents.backups {
             guard let origin = backup.origin, origin.timeline == backup.timeline else { continue }
             contents.origins[origin.timeline] = origin
@@ -44,12 +45,15 @@ extension BackupSeries {
             guard contents.origins[id] == nil, isListed(id.uid) || !hasManifest else { continue }
             // An unreadable origin must not bring back the data that its timeline has replaced.
             let unknown = TimelineOrigin(id, .restore, began: object.stored)
-            contents.origins[id] = try origin(id, at: object.name) ?? (hasManifest ? nil : unknown)
+            let found = try decode(TimelineOrigin.self, at: object.name)
+            let isValid = found?.timeline == id && found?.isPlausible == true
+            contents.origins[id] = isValid ? found : hasManifest ? nil : unknown
         }
     }
 
     /// Nil if the object is unreadable or damaged.
-    private func origin(_ id: TimelineID, at name: String) throws(StoreError) -> TimelineOrigin? {
+    func decode<Value: Decodable>(_ type: Value.Type, at name: String) throws(StoreError) -> Value?
+    {
         let bytes: [UInt8]
         do throws(StoreError) {
             bytes = try store.read(name, atMost: BackupSeries.manifestLimit)
@@ -57,8 +61,7 @@ extension BackupSeries {
             if error.kind == .unavailable || error.kind == .misconfigured { throw error }
             return nil
         }
-        let origin = try? JSONDecoder().decode(TimelineOrigin.self, from: Data(bytes))
-        return origin.flatMap { $0.timeline == id && $0.isPlausible ? $0 : nil }
+        return try? JSONDecoder().decode(type, from: Data(bytes))
     }
 }
 

@@ -133,7 +133,7 @@ extension BackupSeries {
         String(repeating: "0", count: max(0, width - String(number).count)) + String(number)
     }
 
-    private func heartbeatName(_ number: Int, of uid: String) -> String {
+    func heartbeatName(_ number: Int, of uid: String) -> String {
         "\(heartbeatsFolder)/\(uid)/\(Self.digits(number))"
     }
 }

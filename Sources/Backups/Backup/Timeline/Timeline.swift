@@ -10,10 +10,14 @@ package struct Timeline: Hashable, Sendable {
     package let began: Timestamp
     /// The last revision that was saved, whether or not it can be reached.
     package private(set) var revision: Int64
-    /// When that revision was first saved.
-    package private(set) var lastChange: Timestamp
     /// When anything was last saved. An idle cluster goes on taking backups.
     package private(set) var lastWrite: Timestamp
+    fileprivate(set) var takeovers: [Takeover] = []
+    /// See `TimelineNotes.resumed`.
+    fileprivate(set) var resumedDespite: Int?
+    fileprivate(set) var isDeleted = false
+    /// The reader's own record is at this timeline.
+    fileprivate(set) var isCurrent = false
 
     /// - Parameter limit: Later times come from a wrong clock, and are ignored.
     init(
@@ -28,16 +32,18 @@ package struct Timeline: Hashable, Sendable {
         }
         (self.id, self.origin, self.backups) = (id, origin, backups)
         began = credible(origin?.began ?? backups.first?.time ?? Timestamp(seconds: 0))
-        (revision, lastChange, lastWrite) = (origin?.firstRevision ?? 0, began, began)
-        let saved = backups.map { ($0.revision, $0.time) } + segments.map { ($0.last, $0.time) }
-        for (last, stated) in saved {
-            let time = credible(stated)
-            lastWrite = max(lastWrite, time)
-            if last > revision || last == revision && time < lastChange {
-                (revision, lastChange) = (last, max(time, began))
-            }
+        (revision, lastWrite) = (origin?.firstRevision ?? 0, began)
+        for backup in backups {
+            revision = max(revision, backup.revision)
+            lastWrite = max(lastWrite, credible(backup.time))
+        }
+        for segment in segments {
+            revision = max(revision, segment.last)
+            lastWrite = max(lastWrite, credible(segment.time))
         }
     }
+
+    package var end: TimelineEnd { TimelineEnd(id, revision: revision) }
 
     /// It has a backup, or began with data that can be fetched again.
     package var isRestorable: Bool { !backups.isEmpty || origin?.isRepeatable == true }
@@ -61,20 +67,31 @@ extension Backup {
 }
 
 extension BackupSeries.Contents {
-    /// Each cluster's timelines in order, and the cluster that began last at the end.
+    /// Each cluster's timelines in order, and the cluster that began last at the end. That is for
+    /// people: only `TimelineChoice` tells which has the newest data.
     package var timelines: [Timeline] {
         let backups = Dictionary(grouping: present, by: \.timeline)
         let segments = Dictionary(grouping: deltas, by: \.lineage)
         // A user may have removed a timeline's directory, and left its origin.
         let announced = origins.keys.filter { lineages.contains($0.description) }
-        let all = Set(backups.keys).union(announced).map { id in
-            Timeline(
+        let ids = Set(backups.keys).union(announced).union([current].compactMap(\.self))
+        let all = ids.map { id in
+            var timeline = Timeline(
                 id,
                 origin: origins[id],
                 backups: backups[id] ?? [],
                 segments: segments[id.description] ?? [],
                 limit: limit
             )
+            // The timeline that took over may have been pruned since.
+            timeline.takeovers = notes.takeovers.filter { takeover in
+                takeover.timeline.uid == id.uid && takeover.timeline <= id
+                    && origins[id]?.skipped?.contains(takeover.timeline.incarnation) != true
+            }.sorted { $0.number < $1.number }
+            timeline.resumedDespite = notes.resumed[id]
+            timeline.isDeleted = notes.deleted.contains(id.uid)
+            timeline.isCurrent = id == current
+            return timeline
         }
         let starts = Dictionary(all.map { ($0.id.uid, $0.began) }, uniquingKeysWith: min)
         func rank(_ timeline: Timeline) -> (Timestamp, TimelineID) {
@@ -85,6 +102,7 @@ extension BackupSeries.Contents {
 
     /// Adds the origins in a cluster's record, which the store may not have received yet.
     package mutating func add(origins known: [TimelineOrigin]) {
+        current = known.last?.timeline ?? current
         for origin in known {
             origins[origin.timeline] = origin
             lineages.insert(origin.timeline.description)

@@ -4,11 +4,6 @@ package import Planning
 
 /// Decides how a standby catches up with what its source's store holds.
 package struct StandbyCourse: Hashable, Sendable {
-    /// How long a cluster that has been replaced gets to show that it is still written.
-    private static let takeoverDelay = Duration.seconds(30)
-    /// How long to wait for a new timeline's first backup, which saves loading its data twice.
-    private static let firstBackupDelay = Duration.seconds(120)
-
     /// The full backup to start over from.
     package private(set) var base: Backup?
     /// The timeline without a backup whose data to start over from.
@@ -33,28 +28,41 @@ package struct StandbyCourse: Hashable, Sendable {
 
     /// Nil if the store has nothing to follow.
     ///
-    /// - Parameter named: `spec.standby.timeline`.
-    package init?(_ order: StandbyOrder, named: String?, in contents: BackupSeries.Contents) {
+    /// - Parameters:
+    ///   - named: `spec.standby.timeline`.
+    ///   - saved: How far the source says that it has uploaded the standby's timeline.
+    ///   - waits: Whether to wait for the first backup of a new timeline.
+    package init?(
+        _ order: StandbyOrder,
+        named: String?,
+        in contents: BackupSeries.Contents,
+        saved: Int64,
+        waits: Bool
+    ) {
         let point = order.staged
         let all = contents.timelines
         guard var timeline = choose(for: point, named: named, among: all) else {
             if warning == nil { return nil }
             return
         }
-        if let point, timeline.id.uid != point.uid || timeline.id.incarnation != point.incarnation {
-            // One of two stores may be behind the standby.
-            let isOlder = timeline.id.uid == point.uid && timeline.id < point.timeline
-            let age = order.asked.since(timeline.began)
-            let isTakeover = timeline.id.uid != point.uid && named == nil
-            let delay: Duration =
-                timeline.backups.isEmpty
-                ? Self.firstBackupDelay : isTakeover ? Self.takeoverDelay : .zero
-            if isOlder || !order.isFinal && age >= .zero && age < delay {
-                let text = "timeline \(timeline.id) has just begun, and will be followed shortly"
-                if !isOlder { (notice, isPartial) = (text, true) }
-                guard let own = all.first(where: { $0.id == point.timeline }) else { return }
+        if let point, timeline.id != point.timeline {
+            let own = all.first { $0.id == point.timeline && $0.isRestorable }
+            // The store may be behind the standby, or be one that the source has left.
+            if own == nil, timeline.id.uid == point.uid, timeline.id < point.timeline {
+                warning =
+                    "the store lacks the standby's timeline \(point.timeline); to go back to "
+                    + "\(timeline), create the standby again"
+                return
+            }
+            if waits, timeline.backups.isEmpty {
+                add(notice: "timeline \(timeline.id) has just begun, and will be followed shortly")
+                isPartial = true
+                guard let own else { return }
                 timeline = own
             }
+        }
+        if !isPartial, let next = contents.tip(of: timeline), next.id != timeline.id {
+            warning = warning ?? "timeline \(next) has no backup yet"
         }
         if contents.hasUntrustedRival(of: timeline) {
             let text =
@@ -63,8 +71,9 @@ package struct StandbyCourse: Hashable, Sendable {
             add(notice: text)
         }
         inheritance = Inheritance(of: timeline, among: all)
+        if order.isFinal { inheritance?.replace(contents.ends) }
         if let point, timeline.id == point.timeline {
-            continueData(at: point, with: timeline, in: contents)
+            continueData(at: point, with: timeline, in: contents, saved: saved)
         } else {
             load(timeline, in: contents)
         }
@@ -82,39 +91,43 @@ package struct StandbyCourse: Hashable, Sendable {
         among all: [Timeline]
     ) -> Timeline? {
         let advice = "name the one to follow in spec.standby.timeline"
-        func newest(of uid: String) -> Timeline? {
-            all.last { $0.id.uid == uid && $0.isRestorable }
+        func newest(continuing id: TimelineID) -> Timeline? {
+            let found = TimelineChoice(.branch(id), among: all).leaders
+            return found.count == 1 ? found[0] : all.first { $0.id == id && $0.isRestorable }
+        }
+        func line(of id: TimelineID, at revision: Int64) -> TimelineChoice {
+            TimelineChoice(.line(of: id, revision: revision), among: all)
         }
         if let named {
-            guard let own = TimelineID(named).flatMap({ newest(of: $0.uid) }) else {
+            guard let own = TimelineID(named).flatMap(newest) else {
                 warning = "the store has no backup of spec.standby.timeline \(named)"
                 return nil
             }
-            let scope = TimelineChoice.Scope.line(of: own.id, revision: own.revision)
-            if let other = TimelineChoice(scope, among: all).timeline, other.id != own.id {
-                let text = "timeline \(other) has replaced the one in spec.standby.timeline"
-                // A drill ends soon. A cluster that keeps being written has taken over.
-                let isLasting = other.lastWrite.since(other.began) >= .seconds(3600)
-                if isLasting { warning = text + "; remove that field" } else { notice = text }
+            let leaders = line(of: own.id, at: own.revision).leaders
+            if let other = leaders.last, !leaders.contains(own) {
+                notice =
+                    "timeline \(other) has replaced the one in spec.standby.timeline; unless that "
+                    + "was a drill, remove that field"
             }
             return own
         }
-        let scope = point.map { TimelineChoice.Scope.line(of: $0.timeline, revision: $0.revision) }
-        let choice = TimelineChoice(scope ?? .name, among: all)
-        guard let chosen = choice.timeline else {
+        let overall = TimelineChoice(.name, among: all)
+        let choice = point.map { line(of: $0.timeline, at: $0.revision) } ?? overall
+        guard choice.leaders.count == 1, let chosen = choice.leaders.first else {
             warning = choice.problem.map { "\($0); \(advice)" }
-            return warning == nil ? nil : point.flatMap { newest(of: $0.uid) }
+            return warning == nil ? nil : point.flatMap { newest(continuing: $0.timeline) }
         }
-        notice = choice.problem
         // The standby may have the last copy of the data that a new, empty cluster has replaced.
-        if let other = all.last(where: { $0.id.uid != chosen.id.uid && $0.began > chosen.began }),
-            point != nil, other.lastWrite > chosen.lastWrite,
-            TimelineChoice(.line(of: other.id, revision: other.revision), among: all).timeline
-                != chosen
-        {
+        if let other = overall.leaders.last(where: { $0.id != chosen.id }) {
             warning =
                 "another cluster with that name writes timeline \(other), which does not continue "
-                + "the standby's data; to give that data up, \(advice)"
+                + "the standby's data; \(advice)"
+        } else if case .contested(_, let rivals) = overall, let conflict = overall.conflict {
+            guard rivals.allSatisfy({ line(of: $0.id, at: $0.revision).leaders == [chosen] }) else {
+                warning = "\(conflict); \(advice)"
+                return point == nil ? nil : chosen
+            }
+            notice = "\(conflict); the standby stays with \(chosen.id)"
         }
         return chosen
     }
@@ -134,20 +147,21 @@ package struct StandbyCourse: Hashable, Sendable {
     private mutating func continueData(
         at point: StandbyPoint,
         with timeline: Timeline,
-        in contents: BackupSeries.Contents
+        in contents: BackupSeries.Contents,
+        saved: Int64
     ) {
         let lineage = "\(timeline.id)"
         // Data that a timeline began with still has the revision that it had before.
         let start = max(point.revision, timeline.origin?.firstRevision ?? 0)
+        let later = timeline.backups(after: point)
+        let loaded = timeline.backups.first { $0.name == point.backup }
         let hasDiverged =
             point.isDetached
-            || timeline.backups.contains { $0.isAstray == true && $0.time > point.backupTime }
+            || later.contains { $0.isAstray == true || loaded.map($0.contradicts) == true }
         if !hasDiverged { segments = contents.deltas(of: lineage, after: start) }
         let reached = segments.last?.last ?? start
         var startsOver = start > point.revision && !segments.isEmpty
-        if let newest = timeline.backups.last, newest.name != point.backup,
-            newest.time > point.backupTime || newest.revision > reached
-        {
+        if let newest = later.last {
             // The delta log has neither users and roles, nor what a gap has swallowed.
             startsOver =
                 startsOver || hasDiverged || reached < newest.revision
@@ -157,21 +171,48 @@ package struct StandbyCourse: Hashable, Sendable {
             segments = []
             return load(timeline, in: contents)
         }
-        let gap = hasDiverged ? nil : contents.gap(after: reached, in: lineage, uploaded: nil)
+        let gap = hasDiverged ? nil : contents.gap(after: reached, in: lineage, uploaded: saved)
         warning =
             warning ?? contents.unusableData(after: reached, in: timeline)
             ?? gap.map { "\($0); the standby continues with the source's next full backup" }
     }
 }
 
-extension BackupSeries.Contents {
-    /// Whether another cluster has saved data since the timeline began, which no timeline counts.
-    fileprivate func hasUntrustedRival(of timeline: Timeline) -> Bool {
-        let isRival = { (id: TimelineID?, time: Timestamp) in
-            id?.uid != timeline.id.uid && time > timeline.began
+extension Timeline {
+    /// The backups that are newer than the one that a standby has loaded.
+    fileprivate func backups(after point: StandbyPoint) -> ArraySlice<Backup> {
+        if let index = backups.firstIndex(where: { $0.name == point.backup }) {
+            return backups[(index + 1)...]
         }
-        return kept.contains { unsealed.contains($0.name) && isRival($0.timeline, $0.time) }
-            || unsealedDeltas.contains { isRival(TimelineID($0.lineage), $0.time) }
+        // That one has been pruned, is only in another store, or belongs to the timeline before.
+        return backups.drop { backup in
+            guard let known = point.authRevision else { return false }
+            return backup.revision <= point.revision && backup.authRevision ?? 0 <= known
+                && backup.isAstray != true
+        }
+    }
+}
+
+extension Backup {
+    /// The cluster was reverted since it took the earlier backup.
+    fileprivate func contradicts(_ earlier: Backup) -> Bool {
+        revision < earlier.revision
+            || (revision, compactRevision) == (earlier.revision, earlier.compactRevision)
+                && hash != earlier.hash
+    }
+}
+
+extension BackupSeries.Contents {
+    /// Whether another cluster has saved data that no timeline counts, and that this one has
+    /// not replaced.
+    fileprivate func hasUntrustedRival(of timeline: Timeline) -> Bool {
+        let replaced = timeline.origin?.replacedAt ?? []
+        let isRival = { (id: TimelineID?, revision: Int64) in
+            id?.uid != timeline.id.uid
+                && !replaced.contains { $0.timeline == id && $0.revision >= revision }
+        }
+        return kept.contains { unsealed.contains($0.name) && isRival($0.timeline, $0.revision) }
+            || unsealedDeltas.contains { isRival(TimelineID($0.lineage), $0.last) }
     }
 
     /// Why later data of the timeline's cluster cannot be used; nil if the store has none.
@@ -212,7 +253,14 @@ extension Inheritance {
             users: own.compactMap(\.backups.last).last?.users
         )
         replaces = ((timeline.origin?.replaces ?? []) + [timeline.id]).lastOfEach
+        replacedAt = timeline.origin?.replacedAt
         ancestors = timeline.origin?.ancestors
+    }
+
+    /// A promotion takes the place of every cluster that the store has by then.
+    fileprivate mutating func replace(_ ends: [TimelineEnd]) {
+        replaces = ((replaces ?? []) + ends.map(\.timeline)).lastOfEach
+        replacedAt = ends
     }
 }
 

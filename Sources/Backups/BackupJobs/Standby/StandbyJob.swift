@@ -27,7 +27,7 @@ package struct StandbyJob: Sendable {
 
     private var cluster: ClusterDirectory { restore.cluster }
     private var place: WorkPlace { cluster.restorePlace }
-    private var surveyPath: String { place.path + "/survey.json" }
+    private var pollPath: String { place.path + "/poll.json" }
 
     package func run() async throws(OperatorError) {
         let lock = try place.hold("another process is already following the source")
@@ -85,18 +85,20 @@ package struct StandbyJob: Sendable {
         try removeFiles()
         let source = standby.source(in: record.namespace)
         var series = try BackupSeries(of: source, spec, timeout: Self.storeTimeout)
+        // One that cannot be read costs only a listing.
+        let last = try? StateFile.load(StandbyPoll.self, at: pollPath, on: cluster.disk)
+        var poll = StandbyPoll(after: last, for: order, in: series, generation: generation)
         let course: StandbyCourse
         do throws(OperatorError) {
-            course =
-                if let known = try lookUp(in: series, generation: generation) { known } else {
-                    try survey(series, record)
-                }
+            course = try self.course(in: series, standby, &poll)
         } catch {
             // Both stores may only be slow to list.
             guard series.secondary != nil, error.code == .store else { throw error }
             series = try BackupSeries(of: source, spec)
-            course = try survey(series, record)
+            course = try self.course(in: series, standby, &poll)
         }
+        try StateFile.save(poll, at: pollPath, on: cluster.disk)
+        prepared.standby?.source = poll.sourceState(for: order)
         prepared.past = course.inheritance
         prepared.standby?.warning = course.warning
         prepared.standby?.notice = course.notice
@@ -115,8 +117,9 @@ package struct StandbyJob: Sendable {
                 prepared.standby?.isComplete = isAll && course.isComplete
             } catch {
                 // A later full backup leads past a segment that is damaged, or whose key is gone.
-                guard let base = try survey(series, record, without: next).base
-                else { throw error }
+                let detour = try list(series, standby, &poll, without: next)
+                try StateFile.save(poll, at: pollPath, on: cluster.disk)
+                guard let base = detour.base else { throw error }
                 let past = PastSnapshot(base, nil, in: .init(), series, spec)
                 try await fetch(past, to: path, &prepared)
             }
@@ -128,72 +131,36 @@ package struct StandbyJob: Sendable {
         prepared.revision = prepared.standby?.point?.revision ?? 0
     }
 
-    /// Nil if the last survey does not help.
-    private func lookUp(in series: BackupSeries, generation: Int64) throws(OperatorError)
-        -> StandbyCourse?
-    {
-        // One that cannot be read is made again.
-        guard var known = try? StateFile.load(StandbySurvey.self, at: surveyPath, on: cluster.disk),
-            known.generation == generation
-        else { return nil }
-        let listing = known.nextListing
-        let course = try storing { () throws(StoreError) in try known.course(for: order, in: series)
+    private func course(
+        in series: BackupSeries,
+        _ standby: ClusterSpec.Standby,
+        _ poll: inout StandbyPoll
+    ) throws(OperatorError) -> StandbyCourse {
+        let known = try storing { () throws(StoreError) in
+            try poll.readHeartbeats(for: order, in: series)
+            return try poll.course(for: order, in: series)
         }
-        if course?.segments.isEmpty == false || known.nextListing != listing {
-            try StateFile.save(known, at: surveyPath, on: cluster.disk)
-        }
-        return course
+        if let known { return known }
+        return try list(series, standby, &poll)
     }
 
-    private func survey(
+    private func list(
         _ series: BackupSeries,
-        _ record: ClusterRecord,
+        _ standby: ClusterSpec.Standby,
+        _ poll: inout StandbyPoll,
         without damaged: DeltaObject? = nil
     ) throws(OperatorError) -> StandbyCourse {
-        let began = host.clocks.monotonicNow()
-        // Before the listing, so that a backup in between causes another survey.
-        let landmarks: [String] = try storing { () throws(StoreError) in
-            guard let point = order.staged else { return [] }
-            return try StandbySurvey.landmarks(after: point, in: series)
+        let (course, contents) = try storing { () throws(StoreError) in
+            try poll.list(for: order, in: series, named: standby.timeline, without: damaged)
         }
-        var contents = try storing { () throws(StoreError) in try series.contents() }
-        contents.deltas.removeAll { $0 == damaged }
         try series.checkReadable("latest", in: contents, of: order.staged?.uid)
-        let named = record.accepted.spec.standby?.timeline
-        guard var course = StandbyCourse(order, named: named, in: contents) else {
-            let kind = order.staged == nil ? "" : " that continues the standby's data"
-            throw OperatorError(
-                .notFound,
-                "\(series.place) has no backup of \(series.cluster)\(kind)\(contents.outageNote)",
-                remedy: "check spec.standby.cluster and the store"
-            )
-        }
-        if let outage = contents.outage { course.add(notice: outage.caveat) }
-        try onDisk { () throws(DiskError) in try cluster.disk.removeAll(surveyPath) }
-        // A survey that omits a segment is not kept: the next fetch would find nothing missing.
-        if let point = order.staged, damaged == nil, course.base == nil, course.origin == nil {
-            func logEnd(in listed: BackupSeries.Contents) -> Int64 {
-                listed.deltas.filter { $0.lineage == "\(point.timeline)" }.map(\.last).max() ?? 0
-            }
-            let storeEnds = contents.listings.map { (try? $0.get()).map(logEnd) ?? 0 }
-            let survey = StandbySurvey(
-                time: order.asked,
-                generation: record.accepted.metadata.generation,
-                milliseconds: (host.clocks.monotonicNow() - began).milliseconds,
-                backup: point.backup,
-                timeline: point.timeline,
-                landmarks: landmarks,
-                logEnd: logEnd(in: contents),
-                storeEnds: storeEnds.count > 1 ? storeEnds : nil,
-                requiresEncryption: series.hasKey
-                    && contents.backups.contains { $0.uid == point.uid && $0.keyID != nil },
-                warning: course.warning,
-                notice: course.notice,
-                isPartial: course.isPartial
-            )
-            try StateFile.save(survey, at: surveyPath, on: cluster.disk)
-        }
-        return course
+        if let course { return course }
+        let kind = order.staged == nil ? "" : " that continues the standby's data"
+        throw OperatorError(
+            .notFound,
+            "\(series.place) has no backup of \(series.cluster)\(kind)\(contents.outageNote)",
+            remedy: "check spec.standby.cluster and the store"
+        )
     }
 
     private func fetch(

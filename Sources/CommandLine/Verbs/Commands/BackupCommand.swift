@@ -97,8 +97,9 @@ struct BackupCreate<Source: BackupCreator>: AsyncParsableCommand {
 
     @Flag(
         help: """
-            Take ownership of a backup location that another operator last wrote to, or that was \
-            emptied. Use only if no other operator still backs up this cluster.
+            Declare that this cluster has the right data. It takes over a backup location that \
+            another operator last wrote to, or that was emptied, and replaces the other clusters \
+            with its name there. Their standbys switch to it.
             """
     )
     var takeOver = false

@@ -45,6 +45,16 @@ extension [TimelineID] {
     }
 }
 
+/// How far a timeline had been saved when a person chose another in its place.
+package struct TimelineEnd: Hashable, Sendable, Codable {
+    package var timeline: TimelineID
+    package var revision: Int64
+
+    package init(_ timeline: TimelineID, revision: Int64) {
+        (self.timeline, self.revision) = (timeline, revision)
+    }
+}
+
 /// Why a timeline began, and with which data. It never changes.
 package struct TimelineOrigin: Hashable, Sendable, Codable {
     /// Earlier releases cannot read a manifest with a cause that they do not know.
@@ -92,6 +102,11 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
     package var ancestors: [TimelineID] = []
     /// The timelines of other clusters whose place this cluster has taken.
     package var replaces: [TimelineID] = []
+    /// How far those were saved at that time; nil if unknown.
+    package var replacedAt: [TimelineEnd]?
+    /// Earlier incarnations of this cluster that it does not continue, because its machine was
+    /// reverted to before them.
+    package var skipped: [Int]?
     /// The IDs of the restores that must not run again (safety rule 1, restore once).
     package var restores: [String] = []
 

@@ -124,6 +124,7 @@ extension StepRun {
                 from: point,
                 asked: seen.promotionAsked ?? now,
                 caveat: caveat,
+                afterCleanStop: seen.hasSourceStoppedCleanly,
                 at: now
             )
             try await records.save(next)

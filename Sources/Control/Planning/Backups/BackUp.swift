@@ -109,6 +109,8 @@ extension ClusterView {
         }
         if backups.isCatchUpDue(lastCheck: last, at: seen.now.wall) { return true }
         let age = seen.now.wall.since(last)
+        // A negative age means that the clock was set back.
+        if age < .seconds(-300) || mayHaveSuccessor(backups, age: age) { return true }
         // The check tells the stores that a new timeline has replaced the data that they have.
         if let origin = record.origin, origin.cause != .empty, backups.claimed != record.lineage,
             backups.last?.incarnation != record.incarnation

@@ -65,6 +65,7 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var missingKey: String?
     /// The last timeline that this operator has claimed in the store, and may write.
     package var claimed: String?
+    package var succession: SuccessionObservation?
     /// What the store has lost or changed.
     package var problems: [String] = []
     /// Conditions of the store that need attention but do not affect new backups.

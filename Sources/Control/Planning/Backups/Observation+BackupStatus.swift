@@ -85,6 +85,7 @@ extension Observation {
             let when = backups.tried.map { " at \(Timestamp(seconds: $0.seconds))" } ?? ""
             trouble = "; the last attempt\(when) failed: \(failure)"
         }
+        if let supersession { return (.false, .superseded, supersession) }
         if let problem = backups.problems.first { return (.false, .backupDamaged, problem) }
         if let refusal { return (.false, .backupFailing, refusal) }
         guard let last = backups.last else {

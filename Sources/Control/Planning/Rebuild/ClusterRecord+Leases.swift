@@ -3,8 +3,8 @@ import ClusterAPI
 /// A raised revision tells watchers that history has changed. Only the end of its lease tells the
 /// holder of a lock.
 extension ClusterRecord {
-    /// It holds for every rebuild, because none can prove that it has lost no write: the lost
-    /// members, or a standby's source, may have acknowledged more than the operator has observed.
+    /// It holds for every rebuild but a promotion after a clean stop, because no other can prove
+    /// that it has lost no write.
     package var revokesLeases: Bool { (accepted.spec.healing.leases ?? defaultLeases) == .revoke }
 
     /// For a new cluster. Another image than the operator's may be too old to revoke leases, and a

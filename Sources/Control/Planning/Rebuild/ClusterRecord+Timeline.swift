@@ -5,11 +5,30 @@ extension ClusterRecord {
     /// A timeline without a backup is restored through its origin, and that perhaps through the
     /// one before. The stores may have none of them, if they were down.
     private static let keptOrigins = 8
+    /// A stray name in the store must not fill the record.
+    private static let maxSkipped = 1000
 
     package var timeline: TimelineID { TimelineID(uid: uid, incarnation: incarnation) }
 
     /// Nil for an adopted cluster, and for a timeline that an earlier release began.
     package var origin: TimelineOrigin? { origins?.last { $0.timeline == timeline } }
+
+    package var nextIncarnation: Int { max(incarnation, skippedIncarnations?.max() ?? 0) + 1 }
+
+    package var previousIncarnation: Int {
+        (0..<incarnation).last { skippedIncarnations?.contains($0) != true } ?? 0
+    }
+
+    /// The incarnations in the backup store that this record has forgotten, and would use again.
+    func forgottenIncarnations(_ seen: Observation) -> [Int] {
+        // The Pods of new members already have the next incarnation as a label.
+        if isOnKubernetes, !seedNames.isEmpty { return [] }
+        let listed = (seen.prepared?.past?.replaces ?? []).filter { $0.uid == uid }
+        let all = listed.map(\.incarnation) + [seen.backups?.succession?.lastIncarnation ?? 0]
+        guard let last = all.max(), last >= nextIncarnation, last - incarnation <= Self.maxSkipped
+        else { return [] }
+        return Array(nextIncarnation...last)
+    }
 
     package mutating func beginEmptyTimeline(at now: Timestamp) {
         var origin = newOrigin(.empty, at: now)
@@ -30,12 +49,15 @@ extension ClusterRecord {
             origin.parent = restore.parent
             origin.dataRevision = restore.revision
             origin.ancestors += restore.ancestors ?? []
-            origin.replaces += restore.past?.replaces ?? []
+            // Only a new cluster takes the place of others.
+            if origins == nil, let past = restore.past, past.replacedAt != nil {
+                (origin.replaces, origin.replacedAt) = (past.replaces ?? [], past.replacedAt)
+            }
         } else {
             origin.dataRevision = recovery?.salvaged?.revision ?? 0
             origin.parent = TimelineOrigin.Parent(
                 cluster: "\(cluster)",
-                timeline: TimelineID(uid: uid, incarnation: incarnation - 1),
+                timeline: TimelineID(uid: uid, incarnation: previousIncarnation),
                 backup: nil,
                 revision: origin.dataRevision
             )
@@ -46,7 +68,8 @@ extension ClusterRecord {
         noteRevoked(leases: isRestore ? recovery?.restore?.leases : recovery?.salvaged?.leases)
     }
 
-    mutating func beginTimeline(promoting point: StandbyPoint, at now: Timestamp) {
+    mutating func beginTimeline(promoting point: StandbyPoint, isLossless: Bool, at now: Timestamp)
+    {
         // An earlier attempt may have had other data.
         origins = nil
         var origin = newOrigin(.promotion, at: now)
@@ -59,6 +82,8 @@ extension ClusterRecord {
         origin.dataRevision = point.revision
         origin.firstRevision = point.revision + promotionBump(from: point)
         origin.replaces = (inheritance?.replaces ?? []) + predecessorTimelines
+        origin.replacedAt = inheritance?.replacedAt
+        if isLossless { origin.revokesLeases = nil }
         origin.ancestors = inheritance?.ancestors ?? []
         add(origin)
     }
@@ -73,6 +98,8 @@ extension ClusterRecord {
         if cause != .empty, revokesLeases { origin.revokesLeases = true }
         origin.ancestors = origins?.last?.ancestors ?? []
         origin.replaces = origins?.last?.replaces ?? []
+        origin.replacedAt = origins?.last?.replacedAt
+        origin.skipped = skippedIncarnations
         origin.restores = (restores ?? []).map(\.id).filter { RestoreOrigin(id: $0) == .requested }
         return origin
     }
@@ -81,7 +108,8 @@ extension ClusterRecord {
         var origin = new
         let parent = origin.parent.map { [$0.timeline] } ?? []
         origin.ancestors = (origin.ancestors + parent).filter { $0.uid != uid }.lastOfEach
-        origin.replaces = (origin.replaces + origin.ancestors).filter { $0.uid != uid }.lastOfEach
+        if origins == nil { origin.replaces += origin.ancestors }
+        origin.replaces = origin.replaces.filter { $0.uid != uid }.lastOfEach
         origins = ((origins ?? []) + [origin]).suffix(Self.keptOrigins)
     }
 }

@@ -12,6 +12,8 @@ package struct Inheritance: Hashable, Sendable, Codable {
     package var users: [String]?
     /// The timelines whose place the new cluster takes.
     package var replaces: [TimelineID]?
+    /// How far those are saved.
+    package var replacedAt: [TimelineEnd]?
     /// The timelines of other clusters that a standby's source has its data from.
     package var ancestors: [TimelineID]?
 

@@ -31,6 +31,8 @@ package struct ClusterRecord: Hashable, Sendable {
     package var uid: String
     /// Starts at 1, and increases each time the cluster is rebuilt from a backup or a survivor.
     package var incarnation: Int
+    /// See `TimelineOrigin.skipped`.
+    package var skippedIncarnations: [Int]?
     /// Never `.adopting`, which follows from the members. Use `activity`.
     var storedActivity = Activity.planned
     package private(set) var desired: Desired
@@ -317,6 +319,7 @@ extension ClusterRecord: Codable {
         case phase, isStandby, recovery, reservedSeed
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
+        case skippedIncarnations
         case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers
@@ -357,6 +360,7 @@ extension ClusterRecord: Codable {
         replaced = try fields.optional(.replaced)
         unusedSeeds = try fields.optional(.unusedSeeds)
         restores = try fields.optional(.restores)
+        skippedIncarnations = try fields.optional(.skippedIncarnations)
         predecessors = try fields.optional(.predecessors)
         origins = try fields.optional(.origins)
         ownUsers = try fields.optional(.ownUsers)
@@ -401,6 +405,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(unusedSeeds, forKey: .unusedSeeds)
         try fields.encodeIfPresent(restores, forKey: .restores)
         try fields.encodeIfPresent(lastDataLoss, forKey: .lastDataLoss)
+        try fields.encodeIfPresent(skippedIncarnations, forKey: .skippedIncarnations)
         try fields.encodeIfPresent(predecessors, forKey: .predecessors)
         try fields.encodeIfPresent(origins, forKey: .origins)
         try fields.encodeIfPresent(inheritance, forKey: .inheritance)

@@ -173,6 +173,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case stepFailed = "StepFailed"
     case storeBehind = "StoreBehind"
     case storeFailing = "StoreFailing"
+    case superseded = "Superseded"
     case survivorAbandoned = "SurvivorAbandoned"
     case survivorChosen = "SurvivorChosen"
     case trashPurged = "TrashPurged"

@@ -17,6 +17,8 @@ package enum Fact: Hashable, Sendable {
     case restoreServed(at: Timestamp)
     /// A standby has read this in its source's backups, which may be gone at the promotion.
     indirect case inheritance(Inheritance)
+    /// The backup store has these incarnations, so the next rebuild must not use their numbers.
+    case forgottenIncarnations([Int])
     /// The member's data is corrupt. This is kept on its volume, not in the record.
     case damaged(member: String, reason: String)
 
@@ -24,7 +26,7 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
-        case .hasLog, .restoreServed, .damaged, .user, .inheritance: false
+        case .hasLog, .restoreServed, .damaged, .user, .inheritance, .forgottenIncarnations: false
         }
     }
 
@@ -38,6 +40,8 @@ package enum Fact: Hashable, Sendable {
             facts.append(.inheritance(found))
         }
         guard record.phase != .planned else { return facts }
+        let forgotten = record.forgottenIncarnations(seen)
+        if !forgotten.isEmpty { facts.append(.forgottenIncarnations(forgotten)) }
         for member in record.members {
             guard let observed = seen.member(member.name) else { continue }
             if observed.directory == .intact, !member.hasLog {
@@ -78,6 +82,8 @@ extension ClusterRecord {
                 known[name] = entry
                 users = known.isEmpty ? nil : known
                 if !mayDelete(user: name) { ownUsers?.append(name) }
+            case .forgottenIncarnations(let found):
+                skippedIncarnations = Set((skippedIncarnations ?? []) + found).sorted()
             case .inheritance(let found): inheritance = found
             case .rejoined(let member): readmit(member)
             case .restoreServed(let time):

@@ -95,7 +95,7 @@ extension ClusterRecord {
 
     /// - Parameter nonce: Makes it unique.
     package func successorToken(nonce: String) -> String {
-        "\(name)-\(uid)-\(incarnation + 1)-\(nonce)"
+        "\(name)-\(uid)-\(nextIncarnation)-\(nonce)"
     }
 
     /// The record of the new cluster before a survivor is chosen.

@@ -9,13 +9,21 @@ extension ClusterRecord {
         from point: StandbyPoint,
         asked: Timestamp,
         caveat: String?,
+        afterCleanStop: Bool = false,
         at now: Timestamp
     ) {
+        let isLossless = afterCleanStop && caveat == nil
+        let verdict =
+            afterCleanStop
+            ? "\(isLossless ? "nothing was lost: " : "")the source stopped cleanly at revision "
+                + "\(point.revision)"
+            : "the source did not report a clean stop, so writes after revision \(point.revision) "
+                + "may be missing"
         var entry = RestoreRecord(
             id: Self.promotionID,
             begun: now,
             source: "the standby data of \(point.source), saved at \(point.time)"
-                + (caveat.map { " (\($0))" } ?? ""),
+                + " (\(verdict)\(caveat.map { "; \($0)" } ?? ""))",
             revision: point.revision
         )
         entry.asked = asked
@@ -28,7 +36,7 @@ extension ClusterRecord {
         if point.source == "\(cluster)" {
             predecessors = Set((predecessors ?? []) + [point.uid]).sorted()
         }
-        beginTimeline(promoting: point, at: now)
+        beginTimeline(promoting: point, isLossless: isLossless, at: now)
     }
 
     /// What a promotion adds to the revision of the standby's data (safety rule 28, no revision

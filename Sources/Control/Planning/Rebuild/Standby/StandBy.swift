@@ -79,6 +79,8 @@ extension ClusterView {
         if seen.promotionAsked != nil {
             let what = seen.fetching ?? "applying the last changes of \(standby.source)"
             findings.note(.underway, .standbyPromoting, what)
+        } else if let problem = standby.sourceProblem, standby.failure == nil {
+            findings.note(.degraded, .standbyBehind, problem)
         } else if standby.lag.map({ $0 > StandbyView.maxLag }) ?? true {
             let what = seen.fetching ?? "catching up with \(standby.source)"
             findings.note(.underway, .standbyBehind, what)

@@ -50,6 +50,12 @@ package struct StandbyOrder: Hashable, Sendable, Codable {
     package var asked: Timestamp
     /// Carries the time of the last sync from one result to the next.
     package var synced: Timestamp?
+    /// Carries the last result's, in case the store cannot be read.
+    package var source: SourceState?
+    /// `asked` by the operator's monotonic clock, in milliseconds.
+    package var uptime: Int64?
+    /// `StagedData.since`. The uptimes of two operators cannot be compared.
+    package var operatorSince: Timestamp?
     /// A promotion waits for the result.
     package var isFinal = false
 
@@ -58,6 +64,18 @@ package struct StandbyOrder: Hashable, Sendable, Codable {
         self.stagedAt = stagedAt
         self.asked = asked
     }
+}
+
+/// What the heartbeats of a standby's source say, or else its backup schedule.
+package struct SourceState: Hashable, Sendable, Codable {
+    /// The store may lack the source's writes since then; nil if it is current.
+    package var behindSince: Timestamp?
+    /// Why the store cannot be relied on.
+    package var problem: String?
+    /// The source has stopped, and acknowledged nothing after this revision.
+    package var finalRevision: Int64?
+
+    package init() {}
 }
 
 /// What was fetched for a `StandbyOrder`. It is part of a `PreparedRestore`, which names the file.
@@ -73,9 +91,11 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
     package var warning: String?
     /// What a user should know before a promotion, although the standby follows.
     package var notice: String?
+    package var source: SourceState?
 
     package init(_ order: StandbyOrder) {
         self.order = order
+        source = order.source
     }
 }
 
@@ -83,6 +103,8 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
 package struct StagedData: Hashable, Sendable {
     /// Nil if there is no data.
     package var point: StandbyPoint?
+    /// When this operator first looked.
+    package let since: Timestamp
     /// When the last step ended.
     package var at: Timestamp
     /// When the data was last checked for damage; nil if it must be, because a step has failed.
@@ -101,6 +123,6 @@ package struct StagedData: Hashable, Sendable {
     package var copyFailedAt: Timestamp?
 
     package init(at: Timestamp) {
-        self.at = at
+        (self.at, since) = (at, at)
     }
 }

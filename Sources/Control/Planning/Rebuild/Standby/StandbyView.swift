@@ -61,7 +61,20 @@ final class StandbyView {
         return times.compactMap(\.self).filter { $0 <= now }.max()
     }
 
-    var lag: Duration? { synced.map { now.since($0) } }
+    private var sourceState: SourceState? { seen.prepared?.standby?.source }
+
+    /// When the standby last had everything that its source had, as far as that has said.
+    private var current: Timestamp? { synced.map { min($0, sourceState?.behindSince ?? $0) } }
+
+    var lag: Duration? { current.map { now.since($0) } }
+
+    /// Why the store may lack the source's writes. A promotion does not wait for those.
+    var sourceProblem: String? { point == nil ? nil : sourceState?.problem }
+
+    /// By a fetch since the promotion was asked for, the data has the source's last write.
+    var hasFinalRevision: Bool {
+        isCaughtUp && failure == nil && sourceState?.finalRevision != nil
+    }
 
     /// Why the standby cannot follow its source.
     var failure: String? {
@@ -94,6 +107,8 @@ final class StandbyView {
         else { return nil }
         var order = StandbyOrder(staged: point, stagedAt: staged.at, asked: now)
         order.synced = synced
+        order.source = sourceState
+        (order.uptime, order.operatorSince) = (seen.now.monotonic.milliseconds, staged.since)
         order.isFinal = seen.promotionAsked != nil
         guard let last = seen.prepared, let update = last.standby,
             // An edit may have corrected the cause of a failure, or asks for the promotion.
@@ -131,7 +146,8 @@ final class StandbyView {
     /// What a promoted cluster would lack; nil if nothing is known.
     var caveat: String? {
         let users = point?.hasOldUsers == true ? "the last changes to users are missing" : nil
-        let all = [isCaughtUp ? nil : reasonNotToWait, notice, users].compactMap(\.self)
+        let silence = hasFinalRevision ? nil : sourceProblem
+        let all = [isCaughtUp ? nil : reasonNotToWait, silence, notice, users].compactMap(\.self)
         return all.isEmpty ? nil : all.joined(separator: "; ")
     }
 
@@ -147,12 +163,19 @@ final class StandbyView {
     var status: StandbyStatus {
         var status = StandbyStatus(source: source)
         status.timeline = point?.timeline.description
-        status.message = failure ?? notice
+        let stop = sourceState?.finalRevision.map { "the source stopped cleanly at revision \($0)" }
+        let notes = [sourceProblem ?? stop, notice].compactMap(\.self)
+        status.message = failure ?? (notes.isEmpty ? nil : notes.joined(separator: "; "))
         status.backup = point?.backup
         status.revision = point?.revision
         status.time = point?.time
-        status.synced = synced
+        status.synced = current
         status.lagSeconds = lag?.components.seconds
         return status
     }
+}
+
+extension Observation {
+    /// A promotion now would have every write that the standby's source has acknowledged.
+    package var hasSourceStoppedCleanly: Bool { StandbyView(self)?.hasFinalRevision ?? false }
 }

@@ -44,7 +44,7 @@ extension ClusterRecord {
             consider(log.saved, nil)
         }
         return DataLossStatus(
-            incarnation: incarnation + 1,
+            incarnation: nextIncarnation,
             time: now,
             source: source,
             highest: highest,

@@ -188,7 +188,7 @@ extension ClusterRecord {
         passOver(seeds.map(\.name))
         self.clusterID = clusterID
         self.token = token
-        incarnation += 1
+        incarnation = nextIncarnation
         // A cluster that starts from a backup has data, so treat it as having served.
         enter(.bootstrapped, recovery: recovery, seed: nil)
         recovery?.phase = .retiring
@@ -198,7 +198,7 @@ extension ClusterRecord {
         else { return }
         let held = ReplacedCluster(
             restore: restore.id,
-            incarnation: incarnation - 1,
+            incarnation: previousIncarnation,
             members: names.compactMap { name in old.first { $0.name == name } },
             recovery: recovery
         )

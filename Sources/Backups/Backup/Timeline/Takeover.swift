@@ -1,0 +1,82 @@
+package import ClusterAPI
+
+/// A person's decision that a running cluster has the right data.
+package struct Takeover: Hashable, Sendable, Codable {
+    package var timeline: TimelineID
+    /// One more than that of every takeover in the store before it.
+    package var number: Int
+    package var replaces: [TimelineEnd]
+
+    package init(by timeline: TimelineID, number: Int, replaces: [TimelineEnd]) {
+        (self.timeline, self.number, self.replaces) = (timeline, number, replaces)
+    }
+}
+
+/// What a store says about its timelines, besides their origins and data. It always covers all
+/// clusters with the name.
+package struct TimelineNotes: Hashable, Sendable {
+    /// The timelines that have any object.
+    package var listed: Set<TimelineID> = []
+    package var takeovers: Set<Takeover> = []
+    /// The timelines that a reverted machine writes again, and the last incarnation that it has
+    /// forgotten.
+    package var resumed: [TimelineID: Int] = [:]
+    /// The number of each cluster's last heartbeat, by UID. Two stores have none in common.
+    package var heartbeats: [String: Int] = [:]
+    /// The UIDs of the clusters that have reported their deletion.
+    package var deleted: Set<String> = []
+
+    mutating func merge(_ other: TimelineNotes) {
+        listed.formUnion(other.listed)
+        takeovers.formUnion(other.takeovers)
+        resumed.merge(other.resumed, uniquingKeysWith: max)
+        deleted.formUnion(other.deleted)
+    }
+}
+
+/// They are stored beside the origins, as `<timeline>.<number>.takeover` and
+/// `<timeline>.<incarnation>.resumed`.
+extension BackupSeries {
+    package func add(_ takeover: Takeover) throws(StoreError) {
+        let name = "\(originsFolder)/\(takeover.timeline).\(takeover.number).takeover"
+        let bytes = Self.encode(takeover)
+        if try put(bytes, as: name, atMost: Self.manifestLimit) == nil { return }
+        // A crash has left a part of an earlier attempt.
+        try store.remove(name)
+        if try put(bytes, as: name, atMost: Self.manifestLimit) == nil { return }
+        throw StoreError(.other, "\(store.place)/\(name) already exists")
+    }
+
+    package func markResumed(_ timeline: TimelineID, despite incarnation: Int) throws(StoreError) {
+        _ = try store.create("\(originsFolder)/\(timeline).\(incarnation).resumed", [])
+    }
+
+    func readNotes(among objects: [StoredObject]) throws(StoreError) -> TimelineNotes {
+        var notes = TimelineNotes()
+        for object in objects {
+            if let (uid, number) = heartbeatID(of: object.name) {
+                notes.heartbeats[uid] = max(number, notes.heartbeats[uid] ?? 0)
+            }
+            let path = object.name.split(separator: "/")
+            guard path.count == 4 else { continue }
+            if let id = TimelineID(path[2]) { notes.listed.insert(id) }
+            guard path[2] == "timelines" else { continue }
+            let words = path[3].split(separator: ".")
+            guard let id = words.first.flatMap({ TimelineID($0) }) else { continue }
+            notes.listed.insert(id)
+            guard words.count == 3, let number = Int32(words[1]).map(Int.init) else { continue }
+            if words[2] == "resumed" { notes.resumed[id] = max(number, notes.resumed[id] ?? 0) }
+            if words[2] == "takeover", let found = try decode(Takeover.self, at: object.name),
+                found.timeline == id, found.number == number
+            {
+                notes.takeovers.insert(found)
+            }
+        }
+        guard Set(notes.listed.map(\.uid)).count > 1 else { return notes }
+        for (uid, number) in notes.heartbeats.sorted(by: { $0.key < $1.key }) {
+            let last = try decode(Heartbeat.self, at: heartbeatName(number, of: uid))
+            if last?.state == .deleted { notes.deleted.insert(uid) }
+        }
+        return notes
+    }
+}

@@ -1,0 +1,130 @@
+package import Backup
+import ClusterAPI
+import Controller
+import Machine
+package import Planning
+
+/// Telling the stores which timeline the cluster writes, and finding out what has replaced it.
+extension BackupJob {
+    /// Stores what each store lacks of the record's origins, and any decision of a person.
+    ///
+    /// - Parameter contents: Of this cluster alone.
+    func announce(
+        _ record: ClusterRecord,
+        _ series: BackupSeries,
+        _ contents: BackupSeries.Contents,
+        takesOver: Bool = false,
+        in targets: inout WriteSet,
+        _ memory: inout BackupMemory
+    ) throws(OperatorError) {
+        var (all, seen) = try succession(of: record, series, contents, memory)
+        memory.succession = seen
+        var replaced: [TimelineEnd] = []
+        if takesOver {
+            replaced = all.ends.filter { $0.timeline != record.timeline }
+        } else if record.beganWithoutReadingStore, contents.origins[record.timeline] == nil {
+            replaced = all.unorderedEnds
+        }
+        let number = (all.notes.takeovers.map(\.number).max() ?? 0) + 1
+        let takeover = Takeover(by: record.timeline, number: number, replaces: replaced)
+        // A rebuild since this job began is no sign of a reverted machine.
+        guard try cluster.record()?.timeline == record.timeline else { return }
+        try storing { [last = seen.lastIncarnation] () throws(StoreError) in
+            try targets.write { copy, index throws(StoreError) in
+                let own = contents.listings.isEmpty ? contents : try contents.listings[index].get()
+                if last > own.notes.resumed[record.timeline] ?? record.incarnation {
+                    try copy.markResumed(record.timeline, despite: last)
+                }
+                if !takeover.replaces.isEmpty { try copy.add(takeover) }
+                try copy.announce(record.origins ?? [], in: own)
+            }
+        }
+        if replaced.isEmpty { return }
+        all.notes.takeovers.insert(takeover)
+        seen.judge(all)
+        memory.succession = seen
+    }
+
+    /// Tells standbys of a new backup, which they would otherwise find only within the hour.
+    func announce(
+        _ backup: Backup,
+        of record: ClusterRecord,
+        in targets: WriteSet,
+        _ memory: inout BackupMemory
+    ) throws(OperatorError) {
+        var heartbeat = Heartbeat(.saved, of: record, saved: backup.revision)
+        heartbeat.backup = backup.name
+        var stores = targets
+        defer { memory.note(stores) }
+        try storing { () throws(StoreError) in
+            try stores.write { copy, _ throws(StoreError) in
+                try copy.add(heartbeat)
+                try copy.pruneHeartbeats(of: record.uid)
+            }
+        }
+    }
+
+    /// Lists the other clusters with this name, if the store has any.
+    func succession(
+        of record: ClusterRecord,
+        _ series: BackupSeries,
+        _ contents: BackupSeries.Contents,
+        _ memory: BackupMemory
+    ) throws(OperatorError) -> (all: BackupSeries.Contents, seen: SuccessionObservation) {
+        let listed = contents.notes.listed
+        var all = contents
+        if record.skippedIncarnations != nil
+            || listed.contains(where: { $0.uid != record.uid || $0 > record.timeline })
+        {
+            all = try storing { () throws(StoreError) in
+                try series.recentContents(known: contents.backups)
+            }
+        }
+        all.add(timelinesOf: record)
+        var seen = memory.succession ?? SuccessionObservation()
+        seen.lastIncarnation = listed.filter { $0.uid == record.uid }.max()?.incarnation ?? 0
+        // The store that is away may be the one with the successor.
+        if all.outage == nil || seen.replacement == nil { seen.judge(all) }
+        return (all, seen)
+    }
+}
+
+extension SuccessionObservation {
+    fileprivate mutating func judge(_ contents: BackupSeries.Contents) {
+        replacement = contents.replacement
+        conflict = replacement == nil ? contents.choice(.name).conflict : nil
+    }
+}
+
+extension ClusterRecord {
+    /// A person has created the cluster with other data than that of its namesakes, which its
+    /// origin therefore cannot name.
+    fileprivate var beganWithoutReadingStore: Bool {
+        guard let origin else { return false }
+        if origin.cause == .empty { return accepted.spec.healing.dataLoss.policy == .never }
+        return origin.cause == .promotion && origin.parent?.cluster != "\(cluster)"
+    }
+}
+
+extension BackupSeries.Contents {
+    /// Adds what a cluster's record knows and the store may not have received yet.
+    package mutating func add(timelinesOf record: ClusterRecord?) {
+        guard let record, record.phase == .bootstrapped || record.origins != nil else { return }
+        add(origins: record.origins ?? [])
+        current = record.timeline
+    }
+
+    /// A reverted machine that is rebuilt while its store is away may use a timeline's ID again.
+    func checkTimelineIsOwn(_ record: ClusterRecord, at place: String) throws(OperatorError) {
+        guard let own = record.origin, let stored = origins[own.timeline], stored.firstRevision > 0,
+            (stored.began.seconds, stored.firstRevision) != (own.began.seconds, own.firstRevision)
+        else { return }
+        throw OperatorError(
+            .refused,
+            "timeline \(own.timeline) already has other data (\(stored.summary)): this machine was "
+                + "reverted to an earlier state, or copied",
+            at: place,
+            remedy: "name another location in spec.backup.store"
+        )
+    }
+}

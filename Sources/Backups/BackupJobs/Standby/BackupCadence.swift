@@ -1,0 +1,53 @@
+import Backup
+import ClusterAPI
+import Planning
+import SystemClock
+
+/// When a source that writes no regular heartbeats last saved anything, and how often it should.
+struct BackupCadence: Codable {
+    private let backup: String
+    /// `StandbyOrder.uptime` when that backup, or a later segment, was saved.
+    var saved: Int64
+    /// Milliseconds until the backup after the next is overdue; nil without a schedule.
+    private let limit: Int64?
+
+    /// - Parameter known: What the last listing has found.
+    init?(of timeline: Timeline, for order: StandbyOrder, after known: BackupCadence?) {
+        guard let newest = timeline.backups.last else { return nil }
+        backup = newest.name
+        if let known {
+            saved = known.backup == backup ? known.saved : order.now
+        } else {
+            saved = order.now - max(0, order.asked.since(timeline.lastWrite).milliseconds)
+        }
+        limit = newest.twoPeriods.map { ($0 + .seconds(60)).milliseconds }
+    }
+
+    func state(for order: StandbyOrder) -> SourceState {
+        var state = SourceState()
+        guard let limit, order.now - saved > limit else { return state }
+        state.behindSince = order.time(at: saved)
+        state.problem =
+            "the source's backups are overdue since \(backup): it is down, or they do not reach "
+            + "this store"
+        return state
+    }
+}
+
+extension Backup {
+    /// By the spec in its manifest. The operator itself tolerates one late backup.
+    fileprivate var twoPeriods: Duration? {
+        let spec = resource?["spec"]?["backup"]
+        guard case .string(let text) = spec?["schedule"]?.value,
+            let schedule = try? Schedule(parsing: text)
+        else {
+            // The delta log gets a full backup every day.
+            return spec?["continuous"]?["enabled"]?.value == .bool(true) ? .seconds(172_800) : nil
+        }
+        var zone = "UTC"
+        if case .string(let name) = spec?["timeZone"]?.value { zone = name }
+        let offset = schedule.offsets(defaultZone: zone)
+        return schedule.next(after: time, offset: offset)
+            .flatMap { schedule.next(after: $0, offset: offset) }?.since(time)
+    }
+}

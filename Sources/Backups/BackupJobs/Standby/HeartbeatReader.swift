@@ -1,0 +1,152 @@
+package import Backup
+package import ClusterAPI
+package import Planning
+
+/// Follows the heartbeats of a standby's source in one store. Times are `StandbyOrder.uptime`.
+package struct HeartbeatReader: Codable {
+    /// How long after it is due a heartbeat may arrive.
+    private static let grace: Int64 = 30_000
+    /// After a longer pause, the next heartbeat may have been pruned.
+    private static let maxPause: Int64 = 60_000
+    private static let maxSegments = 1000
+
+    /// Of the last one that was read.
+    private var number = 0
+    private var polled: Int64?
+    private var listed: Int64?
+    /// The last heartbeat of any state.
+    private(set) var last: Heartbeat?
+    /// The last one that says what to expect next; nil for a source of an earlier release.
+    private(set) var promise: Heartbeat?
+    /// When that was written, at the earliest.
+    private var heard: Int64 = 0
+    /// One has arrived while this reader was looking, so the source still writes them.
+    private(set) var hasHeardLive = false
+    /// The file names of the segments that heartbeats have named.
+    var segments: [String] = []
+    /// A heartbeat has named another backup or timeline.
+    var hasNews = false
+
+    package init() {}
+
+    package mutating func poll(
+        _ series: BackupSeries,
+        for order: StandbyOrder,
+        of uid: String
+    ) throws(StoreError) {
+        let now = order.now
+        let isExpected = promise?.nextSeconds != nil && !isOverdue(at: now)
+        let listInterval = isOverdue(at: now) ? Self.maxPause : 10 * Self.maxPause
+        if order.isFinal || polled.map({ now - $0 > Self.maxPause }) ?? true
+            || !isExpected && now - (listed ?? 0) > listInterval
+        {
+            try findLast(in: series, order, uid)
+        }
+        var next = number + 1
+        for _ in 0..<BackupSeries.keptHeartbeats {
+            defer { next += 1 }
+            do throws(StoreError) {
+                guard let heartbeat = try series.heartbeat(next, of: uid) else { break }
+                take(heartbeat, next, order)
+                hasHeardLive = hasHeardLive || heartbeat.state != .saved
+            } catch {
+                // It may still be being written, so it is read again unless another follows.
+                guard error.kind == .damaged else { throw error }
+                if promise?.isFinal == true { promise?.expectNext() }
+            }
+        }
+        polled = now
+    }
+
+    private mutating func findLast(
+        in series: BackupSeries,
+        _ order: StandbyOrder,
+        _ uid: String
+    ) throws(StoreError) {
+        var numbers = try series.heartbeatNumbers(of: uid, after: max(0, number - 1))
+        if numbers.isEmpty, number > 0 {
+            // The store has lost them, or was replaced by an old copy. The source counts anew.
+            numbers = try series.heartbeatNumbers(of: uid)
+            (number, polled, hasNews) = (0, nil, true)
+            if promise?.isFinal == true { promise?.expectNext() }
+        }
+        var found: [(Int, Heartbeat)] = []
+        for candidate in numbers.suffix(BackupSeries.keptHeartbeats).reversed()
+        where candidate > number && found.last?.1.state ?? .saved == .saved {
+            do throws(StoreError) {
+                if let own = try series.heartbeat(candidate, of: uid) {
+                    found.append((candidate, own))
+                }
+            } catch {
+                guard error.kind == .damaged else { throw error }
+            }
+        }
+        for (candidate, heartbeat) in found.reversed() { take(heartbeat, candidate, order) }
+        listed = order.now
+    }
+
+    private mutating func take(_ heartbeat: Heartbeat, _ number: Int, _ order: StandbyOrder) {
+        var brief = heartbeat
+        (brief.segments, brief.backup) = (nil, heartbeat.backup ?? last?.backup)
+        if heartbeat.timeline != last?.timeline { (segments, hasNews) = ([], true) }
+        if brief.backup != last?.backup { hasNews = true }
+        segments = (segments + (heartbeat.segments ?? [])).suffix(Self.maxSegments)
+        (self.number, last) = (number, brief)
+        guard heartbeat.state != .saved else {
+            // A backup may end after the stop, but has nothing new then.
+            if let stop = promise, stop.isFinal,
+                stop.timeline != heartbeat.timeline || stop.saved < heartbeat.saved
+            {
+                promise?.expectNext()
+            }
+            return
+        }
+        promise = brief
+        // The clocks may differ either way, and then only the next heartbeat shows a live source.
+        let age = abs(order.asked.since(heartbeat.time).milliseconds)
+        heard = max(order.now - age, polled ?? .min)
+    }
+
+    func isOverdue(at now: Int64) -> Bool {
+        promise?.nextSeconds.map { now - heard > Int64($0) * 1000 + Self.grace } ?? false
+    }
+
+    /// Nil if the source promises no heartbeats.
+    package func state(of timeline: TimelineID, for order: StandbyOrder) -> SourceState? {
+        guard let promise, promise.state != .unlogged else { return nil }
+        var state = SourceState()
+        let late = Int64(max(0, promise.lateSeconds ?? 0)) * 1000
+        let since = order.time(at: heard - late)
+        let stated = Timestamp(seconds: promise.time.seconds)
+        if promise.isFinal, promise.timeline == timeline { state.finalRevision = promise.saved }
+        if promise.state == .moved {
+            state.problem =
+                "the source has moved its backups out of this store at \(stated); put its new "
+                + "store in spec.standby.store"
+        } else if promise.state == .deleted {
+            state.problem = "the source was deleted at \(stated)"
+        } else if isOverdue(at: order.now) {
+            state.problem =
+                "the source has written no heartbeat since \(stated) by its clock: it is down, or "
+                + "its writes do not reach this store"
+        } else if promise.timeline != timeline {
+            state.problem = "the source has written no heartbeat for timeline \(timeline) lately"
+        }
+        if state.problem != nil || late > 0 { state.behindSince = since }
+        return state
+    }
+}
+
+extension Heartbeat {
+    /// Withdraws a stop that may no longer hold, so that silence counts again.
+    fileprivate mutating func expectNext() {
+        self = Heartbeat(.starting, of: timeline, saved: saved, at: time)
+    }
+}
+
+extension StandbyOrder {
+    /// The operator of an earlier release sends only its wall clock.
+    var now: Int64 { uptime ?? asked.milliseconds }
+
+    func time(at uptime: Int64) -> Timestamp { asked.advanced(by: .milliseconds(uptime - now)) }
+}

@@ -1,0 +1,326 @@
+package import Backup
+import ClusterAPI
+package import Planning
+
+/// What a standby keeps between polls, as `restore/poll.json`, so that most of them cost one read
+/// of the next heartbeat. Times are `StandbyOrder.uptime`.
+package struct StandbyPoll: Codable {
+    private struct Store: Codable {
+        var heartbeats = HeartbeatReader()
+        /// The last revision that its log is known to have. The segment that follows a full backup
+        /// may begin before that backup's revision.
+        var logEnd: Int64 = 0
+        /// The numbers of the other clusters' last heartbeats, by UID.
+        var others: [String: Int] = [:]
+        var isReadable = true
+    }
+
+    /// The result of the last whole listing, which holds only for the data that it was made for.
+    private struct Listing: Codable {
+        var time: Int64
+        var backup: String
+        var timeline: TimelineID
+        /// What `index` returned, and when it was last compared.
+        var index: [String]
+        var compared: Int64
+        /// Unencrypted segments are not trusted.
+        var requiresEncryption: Bool
+        var warning: String?
+        var notice: String?
+        var isPartial: Bool
+    }
+
+    private static let minute: Int64 = 60_000
+    /// How long to wait for a new timeline's first backup, which saves loading its data twice.
+    private static let firstBackupDelay = 2 * minute
+
+    /// That of the spec, which names the stores, the keys and perhaps the timeline.
+    private var generation: Int64
+    private let places: [String]
+    private let operatorSince: Timestamp?
+    private let uid: String?
+    private var stores: [Store]
+    private var listing: Listing?
+    private var cadence: BackupCadence?
+    /// Since when the standby cannot take all that the store has.
+    private var unsettledSince: Int64?
+
+    /// - Parameter last: The previous poll's, which is kept as far as it still holds.
+    package init(
+        after last: StandbyPoll?,
+        for order: StandbyOrder,
+        in series: BackupSeries,
+        generation: Int64
+    ) {
+        places = series.copies.map(\.store.place)
+        (self.generation, operatorSince, uid) = (generation, order.operatorSince, order.staged?.uid)
+        stores = places.map { _ in Store() }
+        guard let last, last.places == places, last.operatorSince == operatorSince, last.uid == uid
+        else { return }
+        (stores, cadence, unsettledSince) = (last.stores, last.cadence, last.unsettledSince)
+        if last.generation == generation { listing = last.listing }
+    }
+
+    /// Comes before any listing, so that the listing has all that the heartbeats name.
+    package mutating func readHeartbeats(
+        for order: StandbyOrder,
+        in series: BackupSeries
+    ) throws(StoreError) {
+        guard let uid else { return }
+        var readable = WriteSet(series)
+        try readable.write { copy, index throws(StoreError) in
+            try stores[index].heartbeats.poll(copy, for: order, of: uid)
+        }
+        for index in stores.indices
+        where stores[index].isReadable != readable.indices.contains(index) {
+            stores[index].isReadable.toggle()
+            listing = nil
+        }
+    }
+
+    /// Nil if it takes a whole listing to tell. A promotion always makes one.
+    package mutating func course(
+        for order: StandbyOrder,
+        in series: BackupSeries
+    ) throws(StoreError) -> StandbyCourse? {
+        let now = order.now
+        let pause = unsettledSince.map { min((now - $0) / 4, 10 * Self.minute) }
+        let maxAge = pause ?? (hasHeartbeats ? 60 : 10) * Self.minute
+        guard let point = order.staged, let known = listing, point.backup == known.backup,
+            point.timeline == known.timeline, (0..<max(0, maxAge)).contains(now - known.time),
+            !order.isFinal, !stores.contains(where: \.heartbeats.hasNews)
+        else { return nil }
+        let isCheckDue = !hasHeartbeats || now - known.compared >= Self.minute
+        if isCheckDue {
+            guard try index(after: point, in: series) == known.index,
+                try !hasOtherWriter(in: series)
+            else { return nil }
+            listing?.compared = now
+        }
+        var found = BackupSeries.Contents()
+        func continuation() -> [DeltaObject] {
+            found.deltas.removeAll { known.requiresEncryption && !$0.isSealed }
+            return found.deltas(of: "\(point.timeline)", after: point.revision)
+        }
+        if !point.isDetached {
+            found.deltas = namedSegments(after: point, in: series)
+            let reached = continuation().last?.last ?? point.revision
+            let isMissing = reached < end(of: point.timeline) && known.warning == nil
+            if isMissing || !reliesOnHeartbeats(at: now, isCheckDue: isCheckDue) {
+                found.deltas += try listedSegments(after: point, in: series)
+            }
+        }
+        let segments = continuation()
+        let hasAll = segments.last?.last ?? point.revision >= end(of: point.timeline)
+        // The listing says why the rest cannot be used.
+        guard hasAll || point.isDetached || known.warning != nil else { return nil }
+        if !segments.isEmpty { cadence?.saved = now }
+        return StandbyCourse(
+            segments: segments,
+            warning: known.warning,
+            notice: known.notice,
+            isPartial: known.isPartial
+        )
+    }
+
+    /// Lists the stores. The course is nil if they have nothing to follow.
+    ///
+    /// - Parameters:
+    ///   - named: `spec.standby.timeline`.
+    ///   - damaged: A segment that cannot be read.
+    package mutating func list(
+        for order: StandbyOrder,
+        in series: BackupSeries,
+        named: String?,
+        without damaged: DeltaObject? = nil
+    ) throws(StoreError) -> (course: StandbyCourse?, contents: BackupSeries.Contents) {
+        listing = nil
+        let now = order.now
+        // Before the listing, so that a change in between causes another.
+        let names =
+            if let point = order.staged { try index(after: point, in: series) } else { [String]() }
+        var contents = try series.recentContents(known: [])
+        if let point = order.staged, !point.isDetached,
+            contents.backups.contains(where: {
+                $0.timeline == point.timeline && $0.revision > point.revision
+            })
+        {
+            // The listing may have left out the segments before that backup.
+            let start = contents.deltas.filter { $0.lineage == "\(point.timeline)" }.map(\.first)
+            let isSealed = series.hasKey && contents.hasEncryptedBackup(of: point.uid)
+            let end = start.min() ?? .max
+            if end > point.revision + 1 {
+                contents.deltas += try listedSegments(after: point, in: series).filter {
+                    $0.first < end && ($0.isSealed || !isSealed)
+                        && !contents.damagedDeltas.contains($0)
+                }
+            }
+        }
+        if let path = damaged?.path { contents.deltas.removeAll { $0.path == path } }
+        let waits = now - (unsettledSince ?? now) < Self.firstBackupDelay && !order.isFinal
+        let said = order.staged.map { saved(in: $0.timeline) } ?? 0
+        var course = StandbyCourse(order, named: named, in: contents, saved: said, waits: waits)
+        if let outage = contents.outage { course?.add(notice: outage.caveat) }
+        unsettledSince = course?.isComplete == true ? nil : unsettledSince ?? now
+        for index in stores.indices {
+            (stores[index].heartbeats.hasNews, stores[index].heartbeats.segments) = (false, [])
+        }
+        // A listing that omits a segment is not kept: the next poll would find nothing missing.
+        guard let point = order.staged, let found = course, damaged == nil, found.base == nil,
+            found.origin == nil
+        else { return (course, contents) }
+        remember(contents, for: order, at: point)
+        listing = Listing(
+            time: now,
+            backup: point.backup,
+            timeline: point.timeline,
+            index: names,
+            compared: now,
+            requiresEncryption: series.hasKey && contents.hasEncryptedBackup(of: point.uid),
+            warning: found.warning,
+            notice: found.notice,
+            isPartial: found.isPartial
+        )
+        return (course, contents)
+    }
+
+    /// What the source says of the timeline that the standby has.
+    package func sourceState(for order: StandbyOrder) -> SourceState? {
+        guard let timeline = order.staged?.timeline else { return nil }
+        let used = stores.filter { $0.heartbeats.promise?.state != .moved }
+        let heard = (used.isEmpty ? stores : used).filter { $0.heartbeats.promise != nil }
+        let scheduled = cadence?.state(for: order) ?? SourceState()
+        guard !heard.isEmpty else {
+            let moved = stores.lazy.compactMap { $0.heartbeats.state(of: timeline, for: order) }
+            return moved.first ?? scheduled
+        }
+        let states = heard.map { $0.heartbeats.state(of: timeline, for: order) ?? scheduled }
+        // One store may have missed that the source was started again.
+        let running = states.filter { $0.finalRevision == nil }
+        func rank(_ state: SourceState) -> (Int, Int64, Timestamp) {
+            (
+                state.problem == nil ? 1 : 0, state.finalRevision ?? 0,
+                state.behindSince ?? order.asked
+            )
+        }
+        var best = (running.isEmpty ? states : running).max { rank($0) < rank($1) }
+        if best?.finalRevision ?? .max < end(of: timeline) { best?.finalRevision = nil }
+        return best
+    }
+
+    private mutating func remember(
+        _ contents: BackupSeries.Contents,
+        for order: StandbyOrder,
+        at point: StandbyPoint
+    ) {
+        let lineage = "\(point.timeline)"
+        for index in stores.indices {
+            let own = contents.listings.isEmpty ? contents : try? contents.listings[index].get()
+            let log = (own?.deltas ?? []).lazy.filter { $0.lineage == lineage }
+            stores[index].logEnd = log.map(\.last).max() ?? 0
+            stores[index].others = own?.notes.heartbeats.filter { $0.key != point.uid } ?? [:]
+        }
+        guard let own = contents.timelines.first(where: { $0.id == point.timeline }) else { return }
+        cadence = BackupCadence(of: own, for: order, after: cadence)
+    }
+
+    private var hasHeartbeats: Bool { stores.contains { $0.heartbeats.promise != nil } }
+
+    /// A heartbeat that was only found does not show that the source still writes them.
+    private func reliesOnHeartbeats(at now: Int64, isCheckDue: Bool) -> Bool {
+        stores.map(\.heartbeats).contains { reader in
+            guard let promise = reader.promise else { return false }
+            if reader.isOverdue(at: now) { return !isCheckDue }
+            return reader.hasHeardLive || promise.nextSeconds == nil
+        }
+    }
+
+    /// The last revision that the source says it has uploaded.
+    private func saved(in timeline: TimelineID) -> Int64 {
+        let all = stores.flatMap { [$0.heartbeats.last, $0.heartbeats.promise] }.compactMap(\.self)
+        return all.filter { $0.timeline == timeline }.map(\.saved).max() ?? 0
+    }
+
+    private func end(of timeline: TimelineID) -> Int64 {
+        max(saved(in: timeline), stores.map(\.logEnd).max() ?? 0)
+    }
+
+    private mutating func namedSegments(after point: StandbyPoint, in series: BackupSeries)
+        -> [DeltaObject]
+    {
+        var found: [DeltaObject] = []
+        for index in stores.indices where stores[index].heartbeats.last?.timeline == point.timeline
+        {
+            let named = stores[index].heartbeats.segments.compactMap {
+                DeltaObject(name: "\(series.folder)/\(point.timeline)/\($0)", size: 0)
+            }
+            let later = named.filter { $0.last > point.revision }
+            stores[index].logEnd = max(stores[index].logEnd, named.map(\.last).max() ?? 0)
+            stores[index].heartbeats.segments = later.map(\.fileName)
+            found += later
+        }
+        return found
+    }
+
+    private mutating func listedSegments(
+        after point: StandbyPoint,
+        in series: BackupSeries
+    ) throws(StoreError) -> [DeltaObject] {
+        var found: [DeltaObject] = []
+        var readable = WriteSet(series)
+        try readable.write { copy, index throws(StoreError) in
+            guard stores[index].isReadable else { return }
+            let known = stores[index].logEnd
+            let start = known > 0 || listing != nil ? min(known, point.revision) : point.revision
+            let objects = try copy.store.list(
+                "\(series.folder)/\(point.timeline)",
+                startingWith: "delta-",
+                after: DeltaObject.prefix(startingAt: start + 1)
+            )
+            let segments = objects.compactMap { DeltaObject(name: $0.name, size: $0.size) }
+            stores[index].logEnd = max(known, segments.map(\.last).max() ?? 0)
+            found += segments
+        }
+        return found
+    }
+
+    /// The names whose change calls for a whole listing. A source of an earlier release announces
+    /// no backup, and perhaps no timeline.
+    private func index(after point: StandbyPoint, in series: BackupSeries) throws(StoreError)
+        -> [String]
+    {
+        let next = TimelineID(uid: point.uid, incarnation: point.incarnation + 1)
+        var names: [String] = []
+        var readable = WriteSet(series)
+        try readable.write { copy, index throws(StoreError) in
+            guard stores[index].isReadable else { return }
+            names += try copy.store.list(series.originsFolder).map(\.name)
+            for timeline in hasHeartbeats ? [] : [point.timeline, next] {
+                names += try copy.store.list("\(series.folder)/\(timeline)", startingWith: "full-")
+                    .map(\.name).filter { $0.hasSuffix(".json") || $0.hasSuffix(".damaged") }
+            }
+        }
+        return names
+    }
+
+    /// Whether another cluster with the name has written a heartbeat since the listing.
+    private func hasOtherWriter(in series: BackupSeries) throws(StoreError) -> Bool {
+        for (store, copy) in zip(stores, series.copies) where store.isReadable {
+            for (uid, number) in store.others.sorted(by: { $0.key < $1.key }) {
+                do throws(StoreError) {
+                    if try copy.heartbeat(number + 1, of: uid) != nil { return true }
+                } catch {
+                    guard error.kind == .damaged else { throw error }
+                    return true
+                }
+            }
+        }
+        return false
+    }
+}
+
+extension BackupSeries.Contents {
+    fileprivate func hasEncryptedBackup(of uid: String) -> Bool {
+        backups.contains { $0.uid == uid && $0.keyID != nil }
+    }
+}

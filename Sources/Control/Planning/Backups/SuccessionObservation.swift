@@ -1,0 +1,58 @@
+import ClusterAPI
+
+/// How a cluster stood among the others with its name at the last check of its stores.
+package struct SuccessionObservation: Hashable, Sendable, Codable {
+    /// What has taken its place; nil if nothing has.
+    package var replacement: String?
+    /// Why a new cluster could not restore `latest`, although nothing has replaced this one.
+    package var conflict: String?
+    /// The highest of this cluster's incarnations in the stores.
+    package var lastIncarnation = 0
+    /// The `LogObservation.timelinesChange` that the check began with.
+    package var change: UInt32?
+
+    package init() {}
+}
+
+extension Observation {
+    private var takeOverCommand: String {
+        "`etcd-operator backup create \(name.argument) --take-over`"
+    }
+
+    /// A replaced cluster goes on serving and saving, because the promotion may have been a drill.
+    var supersession: String? {
+        backups?.succession?.replacement.map { what in
+            "\(what); standbys and new clusters do not take this cluster's data; if it is the "
+                + "right data, run \(takeOverCommand), and otherwise delete this cluster"
+        }
+    }
+
+    var successionWarning: String? {
+        backups?.succession?.conflict.map { what in
+            "a new cluster could not restore the latest backup: \(what); if this cluster has the "
+                + "right data, delete the other one, and run \(takeOverCommand)"
+        }
+    }
+}
+
+extension ClusterView {
+    func reportSupersession(_ findings: inout Findings) -> [Proposal] {
+        // After a switchover, the stopped primary is as its user wants it.
+        if isMeantToRun, let message = seen.supersession {
+            findings.note(.unmet, .superseded, message)
+        }
+        return []
+    }
+
+    /// Another cluster may have replaced this one since the last store check.
+    ///
+    /// - Parameter age: That of the check.
+    func mayHaveSuccessor(_ backups: BackupObservation, age: Duration) -> Bool {
+        guard age >= .seconds(backups.failure == nil ? 5 : 60) else { return false }
+        if let change = backups.log?.timelinesChange, change != backups.succession?.change {
+            return true
+        }
+        guard let since = seen.quorumSince, voters.hasQuorum else { return false }
+        return age > elapsed(since: since) && elapsed(since: since) < .seconds(60)
+    }
+}

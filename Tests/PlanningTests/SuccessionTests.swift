@@ -1,0 +1,33 @@
+import ClusterAPI
+import Planning
+import Testing
+
+@Suite struct SuccessionTests {
+    private func checked(_ change: (inout SuccessionObservation) -> Void) -> Observation {
+        var seen = Orders.cluster()
+        var succession = SuccessionObservation()
+        change(&succession)
+        seen.backups = BackupObservation(store: "/backups")
+        seen.backups?.succession = succession
+        return seen
+    }
+
+    @Test func `a replaced cluster is stalled, and goes on serving`() {
+        let seen = checked { $0.replacement = "timeline b-1 has replaced a-1" }
+        let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(plan(seen).steps.isEmpty && report.condition(.available)?.status == .true)
+        #expect(report.condition(.stalled)?.reason == "Superseded")
+        #expect(report.condition(.stalled)?.message.contains("--take-over") == true)
+        #expect(report.condition(.backupHealthy)?.status == .false)
+    }
+
+    @Test func `a reverted record does not use a timeline's ID again`() {
+        let seen = checked { $0.lastIncarnation = 3 }
+        var record = seen.known
+        record.apply(plan(seen).facts)
+        record.succeed(with: record.members, clusterID: "c2", token: "next")
+        record.beginTimeline(startingAt: 1000, at: seen.now.wall)
+        #expect(record.incarnation == 4 && record.origin?.skipped == [2, 3])
+        #expect(record.origin?.parent?.timeline.incarnation == 1)
+    }
+}
